@@ -164,19 +164,19 @@ func (s *session) start(ctx context.Context, c *cli.Console, l agent.Layout, mos
 
 // measureAll measures all cases but the scaling by nodes. The layers come last, because they leave shards and registered nodes behind.
 func (b *bed) measureAll(ctx context.Context) error {
-	if slices.Contains(b.Only, validate.ProcessOverload) {
+	if slices.Contains(b.Only, validate.ProcessOverload) && !b.OnlySQL {
 		return b.measureOverload(ctx)
 	}
 	// Nodes that share a host divide its CPUs, as if each had a machine. Otherwise they displace each other from the caches, and the
 	// kernel may queue their threads at one CPU while another is idle.
 	err := b.withCPUs(ctx, nodeload.OwnCPUs, func() error { return b.measureSQL(ctx, b) })
-	if len(b.Only) > 0 {
+	if len(b.Only) > 0 && !b.OnlySQL {
 		return err
 	}
 	if err == nil {
 		err = b.measureStages(ctx)
 	}
-	if err == nil && b.Mode == benchmode.Stress {
+	if err == nil && b.Includes(validate.ProcessOverload) {
 		err = b.measureOverload(ctx)
 	}
 	if err == nil {

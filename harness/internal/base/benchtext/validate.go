@@ -8,6 +8,9 @@ func IsOfValidate(pkg, function string) bool { return pkg == ProcessPackage && f
 
 // The benchmarks of validate that --only selects.
 const (
+	// ProcessTransactions stands for all cases of the SQL load on one cluster: with the queries, the stages and the vertical scaling.
+	ProcessTransactions = "ProcessTransactions"
+
 	ProcessScaleOut = "ProcessScaleOut"
 	ProcessOverload = "ProcessOverload"
 	ProcessSize     = "ProcessSize"
@@ -25,5 +28,6 @@ const (
 
 // RowGroups has the benchmark behind each word of validate's --only.
 var RowGroups = map[string]string{
-	"scaling": ProcessScaleOut, "overload": ProcessOverload, "size": ProcessSize, "leaks": ProcessSoak, "age": ProcessAge, "idle": ProcessIdle,
+	"end-to-end": ProcessTransactions, "scaling": ProcessScaleOut,
+	"overload": ProcessOverload, "size": ProcessSize, "leaks": ProcessSoak, "age": ProcessAge, "idle": ProcessIdle,
 }

@@ -46,7 +46,7 @@ type Comparison struct {
 	OnlyOld []string `json:"only_old,omitempty"`
 	OnlyNew []string `json:"only_new,omitempty"`
 	// Caution is a warning about the reliability of the comparison, and Gate a command that compares both versions
-	// reliably.
+	// reliably. It is empty if the regression gate can run none of the benchmarks.
 	Caution string `json:"caution"`
 	Gate    string `json:"gate"`
 }

@@ -46,7 +46,11 @@ func (c *Comparison) WriteMarkdown(w io.Writer) error {
 			fmt.Fprintf(&s, "Only in `%s`: %s.\n\n", escapeCode(one.file), textfmt.EscapeMarkdown(textfmt.ListFirst(one.list, 10)))
 		}
 	}
-	fmt.Fprintf(&s, "%s This measures both versions in interleaved runs:\n\n```sh\n%s\n```\n", textfmt.EscapeMarkdown(c.Caution), c.Gate)
+	s.WriteString(textfmt.EscapeMarkdown(c.Caution))
+	if c.Gate != "" {
+		fmt.Fprintf(&s, " This measures both versions in interleaved runs:\n\n```sh\n%s\n```", c.Gate)
+	}
+	s.WriteString("\n")
 	if _, err := io.WriteString(w, s.String()); err != nil {
 		return fmt.Errorf("compare: markdown: %w", err)
 	}

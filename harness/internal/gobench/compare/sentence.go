@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/threshold"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -89,6 +91,9 @@ func (c *Comparison) addCaution(all []*results.TableRow) {
 	}
 	var cases []results.Case
 	add := func(pkg, name string) {
+		if function, _, _ := strings.Cut(name, "/"); benchtext.IsOfValidate(pkg, function) {
+			return // go test does not have it
+		}
 		one := results.Case{Package: pkg, Name: name}
 		for _, have := range cases {
 			if have == one {
@@ -107,5 +112,7 @@ func (c *Comparison) addCaution(all []*results.TableRow) {
 			add(r.Package, r.Name)
 		}
 	}
-	c.Gate = results.GateOf(cases).String()
+	if len(cases) > 0 {
+		c.Gate = results.GateOf(cases).String()
+	}
 }

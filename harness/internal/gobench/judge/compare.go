@@ -147,7 +147,10 @@ func writeComparison(c *cli.Console, r *compare.Comparison, all bool) {
 			fmt.Fprintf(c.Out, "only in %s: %s\n", one.file, name)
 		}
 	}
-	fmt.Fprintf(c.Out, "%s\n\n%s\n  %s\n", r.Sentence, r.Caution, r.Gate)
+	fmt.Fprintf(c.Out, "%s\n\n%s\n", r.Sentence, r.Caution)
+	if r.Gate != "" {
+		fmt.Fprintf(c.Out, "  %s\n", r.Gate)
+	}
 }
 
 // writeComparisonTable prints the rows and their geometric means. Unless all is set, a long table omits equivalent rows.

@@ -90,7 +90,7 @@ func (v *validation) nameCases(ctx context.Context, cases []benchmark) error {
 
 // buildNodes returns the program of the nodes, "" for this binary. It only builds one if it finds none of the source.
 func (v *validation) buildNodes(ctx context.Context) (string, error) {
-	if !v.options.runsSuites() || (v.isOwnSource && v.own.hasCgo) { // the suites have the fast parser too
+	if !v.options.needsSource() || (v.isOwnSource && v.own.hasCgo) { // the suites have the fast parser too
 		return "", nil
 	}
 	defer v.beginBuild(buildingNodes)()

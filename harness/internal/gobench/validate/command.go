@@ -60,13 +60,14 @@ It prints each row with its margin, then the bottleneck and up to three
 recommendations, and writes results.txt for benchstat, report.html and validation.json.
 Meanwhile standard error has the progress, and the rows that are already decided.
 It needs Go, and a C compiler for the fast SQL parser. In a clone of PhantomDB it
-measures the working tree, and elsewhere the source of its own version.
+measures the working tree or --revision, and elsewhere the source of its own version.
 
 The limits of times and rates apply to the standard mode, and a miss in another mode is
 only indicative. The stress mode also judges an overload, and data of five times the
 memory. The long-running mode judges leaks and drift, aged against fresh cost, and idle
-nodes. --only selects among these rows, or the scaling of processes. A time that
-misses its baseline while other programs keep the machine busy has the verdict "busy machine".
+nodes. --only selects among these rows, the end-to-end rows and the scaling of
+processes. A time that misses its baseline while other programs keep the machine busy
+has the verdict "busy machine".
 
 With --hosts all rows are measured on processes of this binary: on other machines
 by ssh or in pods, or on this one with local. That needs no Go. Scaling beyond the
@@ -85,6 +86,7 @@ Examples:
   {program} validate --hosts db1,db2,db3,db4,db5,db6 --generators g1,g2
   {program} validate --hosts local --nodes 3 --latency 2ms
   {program} validate --only scaling --nodes 25
+  {program} validate --only end-to-end --revision HEAD~5 --out old
   {program} validate --against old/results.txt
   {program} validate --mode long-running --duration 30m
   {program} validate --mode long-running --only age,idle
@@ -111,6 +113,7 @@ type validation struct {
 	out, scratch   string                     // absolute: the directory of --out, and a temporary one for the test binaries
 	data           string                     // temporary: of the clusters of the suites
 	source         *runner.Side               // the module from which the suites are built
+	workspace      *runner.Workspace          // has the checkout of --revision; nil without
 	isOwnSource    bool                       // this binary was built from exactly that source
 	deployedNodes  []string                   // host and port of each address
 	entries        map[string]*baseline.Entry // the baselines of the source, by name
@@ -140,6 +143,11 @@ func (v *validation) run(ctx context.Context) int {
 	r, err := v.validate(ctx)
 	v.remove(v.scratch)
 	v.remove(v.data)
+	if v.workspace != nil {
+		if err := v.workspace.Close(); err != nil {
+			v.display.Remark("the checkout of --revision remains: " + err.Error())
+		}
+	}
 	v.display.Close()
 	switch {
 	case ctx.Err() != nil && v.hasPartial && benchio.Exists(v.path(resultsFile+partialEnd)):
@@ -206,17 +214,22 @@ func (v *validation) prepare(ctx context.Context) (err error) {
 	if err := v.checkOut(); err != nil {
 		return err
 	}
-	if v.processEntries, err = loadProcessBaselines(); err != nil || !v.options.runsSuites() {
+	if v.processEntries, err = loadProcessBaselines(); err != nil || !v.options.needsSource() {
 		v.source = &runner.Side{Title: cmp.Or(v.own.version, v.own.revision, "(devel)")}
 		return err
 	}
 	if v.scratch, err = os.MkdirTemp("", "phantom-validate-"); err != nil {
 		return err
 	}
-	if v.data, err = v.makeDataDir(); err != nil {
+	if v.options.revision != "" {
+		v.source, err = v.checkOutRevision(ctx)
+	} else {
+		v.source, v.isOwnSource, err = findSource(ctx, v.console, v.own, v.scratch)
+	}
+	if err != nil || !v.options.runsSuites() {
 		return err
 	}
-	if v.source, v.isOwnSource, err = findSource(ctx, v.console, v.own, v.scratch); err != nil {
+	if v.data, err = v.makeDataDir(); err != nil {
 		return err
 	}
 	v.entries, err = loadBaselines(filepath.Join(v.source.Dir, "testdata", "baselines"))

@@ -256,7 +256,7 @@ func evidenceOf(a *advice.Advice) (list []string) {
 // inSource returns a go test command for the shell, such that it works in the working directory. It returns "" if the
 // source is a temporary copy.
 func (v *validation) inSource(c results.Command) string {
-	if strings.HasPrefix(v.source.Dir, v.scratch) {
+	if v.workspace != nil || strings.HasPrefix(v.source.Dir, v.scratch) {
 		return ""
 	}
 	if here, err := os.Getwd(); err != nil || here != v.source.Dir {

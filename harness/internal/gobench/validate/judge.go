@@ -108,7 +108,7 @@ func (v *validation) judge(set *results.Set) (rows []*row) {
 	for _, c := range criteria {
 		onProcesses := processCases[c.local]
 		switch {
-		case len(v.options.only) > 0:
+		case len(v.options.only) > 0 && (c.local.role != counted || !v.options.selectsEndToEnd()):
 		case v.options.isDeployed() && c.local.role != counted:
 			rows = append(rows, v.judgeCriterion(c, benchmark{}, set))
 		case !v.options.runsSuites():

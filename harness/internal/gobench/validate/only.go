@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 )
 
-const rowGroupsUsage = "scaling of the quick or standard mode, overload and size of the stress mode, or leaks, age and idle of the long-running mode"
+const rowGroupsUsage = "end-to-end of all modes but long-running, scaling of the quick or standard mode, overload and size of the stress mode, or leaks, age and idle of the long-running mode"
 
 func (o *options) addOnly(text string) error {
 	for word := range strings.SplitSeq(text, ",") {
@@ -22,6 +22,9 @@ func (o *options) addOnly(text string) error {
 	}
 	return nil
 }
+
+// selectsEndToEnd reports whether --only has the rows of the SQL load.
+func (o *options) selectsEndToEnd() bool { return slices.Contains(o.only, ProcessTransactions) }
 
 // applyOnly checks --only, and makes this machine the default host: all of its rows are measured on processes.
 func (o *options) applyOnly() error {
@@ -41,7 +44,10 @@ func (o *options) applyOnly() error {
 
 // modeRuns reports whether a benchmark measures some of a mode's further rows.
 func modeRuns(mode benchmode.Mode, function string) bool {
-	if function == ProcessScaleOut {
+	switch function {
+	case ProcessTransactions:
+		return mode != benchmode.LongRunning // there the SQL load is the search for leaks
+	case ProcessScaleOut:
 		return len(scaleOutPlans[mode].Sizes) > 0
 	}
 	return slices.ContainsFunc(modeCriteria[mode], func(c criterion) bool { return c.local.function() == function })
@@ -54,5 +60,5 @@ func (p *ProcessPlan) Includes(function string) bool {
 
 // HasSQLLoad reports whether the plan needs the cluster and the clients of its parameters. The storage benchmarks have their own.
 func (p *ProcessPlan) HasSQLLoad() bool {
-	return len(p.Only) == 0 || p.Includes(ProcessOverload) || p.Includes(ProcessSoak)
+	return len(p.Only) == 0 || p.OnlySQL || p.Includes(ProcessOverload) || p.Includes(ProcessSoak)
 }

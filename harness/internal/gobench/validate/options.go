@@ -56,7 +56,7 @@ type options struct {
 	mode                                             benchmode.Mode
 	nodes, clients, transactions, queries, dataBytes int
 	duration                                         time.Duration
-	out, against                                     string
+	out, against, revision                           string
 	addresses                                        []string
 	only                                             []string     // the benchmarks that --only selects
 	layout                                           agent.Layout // without Nodes
@@ -92,7 +92,8 @@ func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, e
 	}
 	fs.StringVar(&o.out, "out", defaultOut, "`directory` for results.txt, report.html and validation.json")
 	fs.StringVar(&o.against, "against", "", "results.txt of an earlier run, or its directory: adds the change since that `file`")
-	fs.Func("only", "measure only these `rows`, separated by commas, on processes of this binary: "+rowGroupsUsage, o.addOnly)
+	fs.StringVar(&o.revision, "revision", "", "`commit` of this clone to measure, in a temporary checkout; default: the working tree, and with --only or --hosts this binary")
+	fs.Func("only", "measure only these `rows`, separated by commas, on processes: "+rowGroupsUsage, o.addOnly)
 	o.layout.DefineFlags(fs)
 	fs.Var(&o.generators, "generators", "`machines` that divide the SQL clients of the processes, named as for --hosts; default: this process")
 	o.json.DefineJSON(fs)
@@ -100,7 +101,7 @@ func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, e
 	if o.addresses, err = self.Parse(c, fs, args); err != nil {
 		return nil, err
 	}
-	if len(o.addresses) == 0 && !o.isHosted() && len(o.only) == 0 {
+	if len(o.addresses) == 0 && !o.isHosted() && len(o.only) == 0 && o.revision == "" {
 		o.addresses = strings.Fields(c.Getenv("PHANTOM_TARGET"))
 	}
 	given := map[string]bool{}
@@ -115,6 +116,9 @@ func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, e
 	}
 	if o.isDeployed() && given["nodes"] {
 		errs = append(errs, errors.New("--nodes is for clusters that validate starts: expected none with addresses"))
+	}
+	if o.revision != "" && (o.isDeployed() || o.layout.Hosts.HasRemote()) {
+		errs = append(errs, errors.New("--revision is for this machine: expected no addresses, and no other --hosts"))
 	}
 	errs = append(errs, o.applyOnly(), o.checkHosts())
 	for _, word := range o.addresses {
@@ -145,7 +149,7 @@ func (o *options) commandLine() string {
 
 // isIndicative reports whether the baselines were set for another mode.
 func (o *options) isIndicative() bool {
-	return o.mode == benchmode.Quick || (o.mode != benchmode.Standard && len(o.only) == 0)
+	return o.mode == benchmode.Quick || (o.mode != benchmode.Standard && (len(o.only) == 0 || o.selectsEndToEnd()))
 }
 
 // isDeployed reports whether a running cluster is validated.
@@ -172,8 +176,11 @@ func (o *options) checkHosts() error {
 	return l.Validate()
 }
 
-// runsSuites reports whether test binaries measure the layers. Only that needs Go and the source.
+// runsSuites reports whether test binaries measure the layers.
 func (o *options) runsSuites() bool { return !o.isHosted() && !o.isDeployed() }
+
+// needsSource reports whether anything is built.
+func (o *options) needsSource() bool { return o.runsSuites() || o.revision != "" }
 
 // suites returns the suites of test binaries to run.
 func (o *options) suites() []suite {

@@ -113,7 +113,9 @@ func (v *validation) processTasks() (tasks []task) {
 	add := func(part Part, length, work time.Duration) {
 		tasks = append(tasks, task{part.phase(), length, work, true})
 	}
-	if v.options.runsSuites() {
+	if v.options.revision != "" { // the build cache may lack the packages of its checkout
+		tasks = append(tasks, task{phase: buildingNodes, work: time.Minute, isRough: true})
+	} else if v.options.runsSuites() {
 		tasks = append(tasks, task{phase: buildingNodes, work: time.Second, isRough: true})
 	}
 	const overloadLength = 110 * time.Second
@@ -134,11 +136,11 @@ func (v *validation) processTasks() (tasks []task) {
 		add(ClusterPart, sql, fill+2*time.Second)
 	case len(p.Deployed) > 1:
 		add(ClusterPart, sql+min(30*time.Second, 10*p.Length), fill+2*time.Second)
-	case len(p.Only) > 0 && p.Includes(ProcessOverload):
+	case len(p.Only) > 0 && !p.OnlySQL && p.Includes(ProcessOverload):
 		add(ClusterPart, overloadLength, 3*time.Second)
 	case p.Includes(ProcessSoak) && len(p.Only) > 0:
 		add(ClusterPart, sql, fill+15*time.Second)
-	case len(p.Only) == 0:
+	case len(p.Only) == 0 || p.OnlySQL:
 		length := sql + vertical
 		if p.Includes(ProcessOverload) {
 			length += overloadLength

@@ -92,7 +92,7 @@ const processDir = "harness/cmd/phantom"
 const (
 	ProcessClusterOps   = benchtext.ProcessClusterOps
 	ProcessCommands     = benchtext.ProcessCommands
-	ProcessTransactions = "ProcessTransactions"
+	ProcessTransactions = benchtext.ProcessTransactions
 	ProcessQueries      = "ProcessQueries"
 	ProcessCrossShard   = "ProcessQueriesCrossShard"
 	ProcessOverload     = benchtext.ProcessOverload
@@ -216,11 +216,11 @@ func (v *validation) processPlan() *ProcessPlan {
 	if o.mode == benchmode.Stress {
 		p.Clients, p.DataBytes = cmp.Or(o.clients, 256), cmp.Or(o.dataBytes, 64e6)
 	}
-	if o.mode == benchmode.Standard && o.duration == 0 && !o.isHosted() {
+	if o.mode == benchmode.Standard && o.duration == 0 && (!o.isHosted() || o.selectsEndToEnd()) {
 		p.Samples, p.Length = tightFactor*mode.samples, shortDuration/time.Duration(mode.samples)
 	}
 	if o.isHosted() {
-		p.Layout.Nodes = o.nodes
+		p.Layout.Nodes, p.OnlySQL = o.nodes, o.selectsEndToEnd()
 	} else if o.runsSuites() {
 		p.Layout.Nodes, p.OnlySQL = endToEndNodes, true
 	}

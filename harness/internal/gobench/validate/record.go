@@ -196,7 +196,7 @@ func (v *validation) notes(set *results.Set) (list []string) {
 		}
 	}
 	// The rows that only the stress mode has were set for its larger tables.
-	isDefaultOfRows := v.options.mode == benchmode.Stress && len(v.options.only) > 0 && v.options.dataBytes == 0
+	isDefaultOfRows := v.options.mode == benchmode.Stress && !v.options.isIndicative() && v.options.dataBytes == 0
 	if len(changed) > 0 && !isDefaultOfRows {
 		list = append(list, "the baselines were set for the default parameters, and this run has "+strings.Join(changed, ", "))
 	}

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 )
 
@@ -113,6 +114,27 @@ func checkOut(ctx context.Context, own stamp, scratch string) (*runner.Side, err
 	s := workingTree(ctx, dir)
 	s.Env = []string{"GOWORK=off"}
 	return s, nil
+}
+
+// checkOutRevision returns --revision of the clone around the working directory, in a temporary worktree. That always has the same
+// directory, so Go's build cache serves the next revision.
+func (v *validation) checkOutRevision(ctx context.Context) (*runner.Side, error) {
+	if root, err := benchio.FindModule(); err != nil || !hasModule(root) {
+		return nil, errors.New("--revision: the working directory is in no clone of PhantomDB: run validate in one")
+	}
+	v.workspace = runner.NewWorkspace(v.console, v.display, "validate", "")
+	if err := v.workspace.Open(ctx); err != nil {
+		return nil, err
+	}
+	commit, err := v.workspace.ResolveCommit(ctx, v.options.revision)
+	if err != nil {
+		return nil, fmt.Errorf("--revision %q: expected a commit of this clone%s", v.options.revision, v.workspace.ShallowHint(ctx))
+	}
+	s, err := v.workspace.CheckOut(ctx, "validate", commit)
+	if err != nil {
+		return nil, err
+	}
+	return &runner.Side{Dir: s.Dir, Title: s.Title, Env: []string{"GOWORK=off"}}, nil
 }
 
 // download returns a version from the module cache, where go install has left it. The go command fetches it again if
