@@ -151,8 +151,8 @@ func gatherSeries(runs []Stored, choice Choice) []*Series {
 // unitsOf returns the selected units of a row.
 func unitsOf(row *results.Row, match *regexp.Regexp) []string {
 	switch {
-	case match == nil && row.Package == benchtext.ProcessPackage && row.Samples[0].Base == benchtext.ProcessScaleOut:
-		return scaleOutUnits(row)
+	case match == nil && benchtext.IsOfValidate(row.Package, row.Samples[0].Base):
+		return validateUnits(row)
 	case match == nil:
 		return row.ComparableUnits()
 	}

@@ -127,8 +127,11 @@ func (c *Change) causeCommand() string {
 	if at := strings.LastIndex(benchmark, "/base="); at >= 0 && unitname.IsRelative(c.Unit) {
 		benchmark = benchmark[:at]
 	}
-	return results.Gate(c.Good, c.Bad, c.Package, benchmark, c.Mode).String()
+	return results.Gate(committed(c.Good), committed(c.Bad), c.Package, benchmark, c.Mode).String()
 }
+
+// committed returns a commit without the mark of uncommitted changes, which no command can check out.
+func committed(commit string) string { return strings.TrimSuffix(commit, "+") }
 
 // LeastPoints is the least number of points in which a change can be found. With fewer, more than
 // one in a thousand random orders split as clearly as the clearest one.

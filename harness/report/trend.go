@@ -28,13 +28,20 @@ type TrendPage struct {
 // A trendView is the input of the HTML template.
 type trendView struct{ *TrendPage }
 
-// A trendGroup has the changes that may be caused by the same commits.
-type trendGroup struct {
-	Range   string
-	Time    time.Time
-	Also    string // other changes at the same point
-	Changes []history.Change
+// A trendPackage has the series of a package's benchmarks.
+type trendPackage struct {
+	Name       string
+	Benchmarks []trendBenchmark
 }
+
+// A trendBenchmark has a series for each unit and machine.
+type trendBenchmark struct {
+	Name   string
+	Series []*history.Series
+}
+
+// maxOpenCharts is the number of open findings that the page shows unfolded.
+const maxOpenCharts = 3
 
 // Verdict returns the summary of the page.
 func (p trendView) Verdict() Verdict {
@@ -57,17 +64,23 @@ func (p trendView) Project() string {
 	return Project(packages)
 }
 
-// Groups returns the changes, grouped by the commits that may have caused them.
-func (p trendView) Groups() []trendGroup {
-	var list []trendGroup
-	for _, c := range p.Trend.Changes {
-		span := c.Good + " to " + c.Bad
-		i := slices.IndexFunc(list, func(g trendGroup) bool { return g.Range == span })
-		if i < 0 {
-			i = len(list)
-			list = append(list, trendGroup{Range: span, Time: c.Time, Also: strings.Join(c.Also, ", ")})
+// Findings returns the open findings, or all others.
+func (p trendView) Findings(areOpen bool) []trendverdict.Finding {
+	return slices.DeleteFunc(trendverdict.Findings(p.Trend), func(f trendverdict.Finding) bool { return f.IsOpen() != areOpen })
+}
+
+// Packages groups the shown series, which are sorted by package and benchmark.
+func (p trendView) Packages() (list []trendPackage) {
+	for _, s := range p.Shown() {
+		if name := cmp.Or(shortPackage(s.Package), "benchmarks"); len(list) == 0 || list[len(list)-1].Name != name {
+			list = append(list, trendPackage{Name: name})
 		}
-		list[i].Changes = append(list[i].Changes, c)
+		last := &list[len(list)-1]
+		if n := len(last.Benchmarks); n == 0 || last.Benchmarks[n-1].Name != s.Benchmark {
+			last.Benchmarks = append(last.Benchmarks, trendBenchmark{Name: s.Benchmark})
+		}
+		b := &last.Benchmarks[len(last.Benchmarks)-1]
+		b.Series = append(b.Series, s)
 	}
 	return list
 }
@@ -89,12 +102,26 @@ var (
 	trendText string
 	trendPage = sync.OnceValue(func() *template.Template {
 		return template.Must(template.New("trend").Funcs(template.FuncMap{
-			"css": webpage.Style, "sign": verdictSign, "number": NumberOf, "short": shortPackage, "title": unitTitle,
-			"effect": signedPercent, "share": func(v float64) string { return fmt.Sprintf("%.1f %%", 100*v) }, "day": func(t time.Time) string { return t.Format(time.DateOnly) },
+			"css": webpage.Style, "sign": verdictSign, "number": NumberOf, "short": shortPackage, "plural": textfmt.Plural,
+			"metric": trendverdict.Metric, "normalization": trendverdict.Normalization, "join": strings.Join, "finding": findingViewOf,
+
+			"effect": formatEffect, "share": func(v float64) string { return fmt.Sprintf("%.1f %%", 100*v) }, "day": func(t time.Time) string { return t.Format(time.DateOnly) },
 			"mark": stateClass, "last": func(s *history.Series) float64 { return s.Points[len(s.Points)-1].Value },
 		}).Parse(trendText))
 	})
 )
+
+// A findingView is the input of the template of a finding.
+type findingView struct {
+	trendverdict.Finding
+
+	Page       trendView
+	IsUnfolded bool
+}
+
+func findingViewOf(p trendView, f trendverdict.Finding, position int) findingView {
+	return findingView{f, p, f.IsOpen() && position < maxOpenCharts}
+}
 
 // WriteHTML writes a single self-contained page without scripts.
 func (p *TrendPage) WriteHTML(w io.Writer) error {
@@ -104,7 +131,7 @@ func (p *TrendPage) WriteHTML(w io.Writer) error {
 	return nil
 }
 
-// WriteMarkdown writes the changes for the summary of a CI job.
+// WriteMarkdown writes the findings for the summary of a CI job.
 func (p *TrendPage) WriteMarkdown(w io.Writer) error {
 	var s strings.Builder
 	view := trendView{p}
@@ -116,48 +143,72 @@ func (p *TrendPage) WriteMarkdown(w io.Writer) error {
 	if len(p.Problems) > 0 {
 		s.WriteByte('\n')
 	}
-	if len(p.Trend.Changes) > 0 {
-		s.WriteString("| | change | before | after | unit | case | commits | id |\n|---|--:|--:|--:|---|---|---|---|\n")
+	findings := trendverdict.Findings(p.Trend)
+	if len(findings) > 0 {
+		s.WriteString("| | change | before | after | metric | benchmark | commits | id |\n|---|--:|--:|--:|---|---|---|---|\n")
 	}
-	for i, c := range p.Trend.Changes {
-		if s.Len() > maxMarkdown {
-			fmt.Fprintf(&s, "\n%d more.\n", len(p.Trend.Changes)-i)
+	var details strings.Builder
+	for i, f := range findings {
+		if s.Len()+details.Len() > maxMarkdown {
+			fmt.Fprintf(&details, "\n%d more.\n", len(findings)-i)
 			break
 		}
-		state := string(c.State)
-		if c.Reason != "" {
-			state += ": " + c.Reason
-		}
-		fmt.Fprintf(&s, "| %s | %s | %s | %s | %s | %s %s | %s to %s | %s |\n", textfmt.EscapeMarkdown(state), signedPercent(c.Effect), formatNumber(c.Before, c.Unit), formatNumber(c.After, c.Unit),
-			textfmt.EscapeMarkdown(unitBy(c.Unit, c.By)), textfmt.EscapeMarkdown(shortPackage(c.Package)), textfmt.EscapeMarkdown(cmp.Or(c.Label, c.Benchmark)), textfmt.EscapeMarkdown(c.Good), textfmt.EscapeMarkdown(c.Bad), c.ID)
-	}
-	if list := p.Trend.Causes(); len(list) > 0 {
-		s.WriteString("\nCommands that find the cause ([manual](https://github.com/phantomdb/phantomdb/blob/main/docs/benchmarking/trend.md)):\n\n")
-		for _, command := range list {
-			fmt.Fprintf(&s, "- %s\n", textfmt.EscapeMarkdown(command))
+		writeFindingRow(&s, f)
+		if f.IsOpen() {
+			writeFindingDetails(&details, f)
 		}
 	}
+	s.WriteString(details.String())
 	if _, err := io.WriteString(w, s.String()); err != nil {
 		return fmt.Errorf("report: trend: %w", err)
 	}
 	return nil
 }
 
-// unitBy returns a label such as "ns/op by computing". by names the calibration measurement by which the values were
-// divided, and is empty if they were not.
-func unitBy(unit, by string) string {
-	if by == "" {
-		return unit
+func writeFindingRow(s *strings.Builder, f trendverdict.Finding) {
+	c := f.Lead()
+	state, metric, name := string(c.State), trendverdict.Metric(c.Unit), benchmarkTitle(c)
+	if c.Reason != "" {
+		state += ": " + c.Reason
 	}
-	return unit + " by " + by
+	if c.By != "" {
+		metric += " (normalized)"
+	}
+	if n := len(f.ByBenchmark()) - 1; n > 0 {
+		name += fmt.Sprintf(" and %d more", n)
+	}
+	escape := textfmt.EscapeMarkdown
+	fmt.Fprintf(s, "| %s | %s | %s | %s | %s | %s | %s to %s | %s |\n",
+		escape(state), formatEffect(c), formatNumber(c.Before, c.Unit), formatNumber(c.After, c.Unit), escape(metric), escape(name), escape(c.Good), escape(c.Bad), escape(f.ID))
 }
 
-func signedPercent(share float64) string {
-	return strings.Replace(textfmt.SignedDigits(100*share, 3)+" %", "-", "−", 1)
+// writeFindingDetails lists what a finding affects, and the command that finds its cause.
+func writeFindingDetails(s *strings.Builder, f trendverdict.Finding) {
+	const maxListed = 10
+	fmt.Fprintf(s, "\n### %s\n\n", textfmt.EscapeMarkdown(f.ID))
+	groups := f.ByBenchmark()
+	for _, changes := range groups[:min(len(groups), maxListed)] {
+		fmt.Fprintf(s, "- %s\n", textfmt.EscapeMarkdown(benchmarkTitle(&changes[0])+": "+trendverdict.Effects(changes)))
+	}
+	if n := len(groups) - maxListed; n > 0 {
+		fmt.Fprintf(s, "- and %s\n", textfmt.Plural(n, "more benchmark"))
+	}
+	// No text can end an indented block, and a reader copies the command as it is.
+	if command := f.Command(); command != "" {
+		fmt.Fprintf(s, "\nFind the cause ([manual](https://github.com/phantomdb/phantomdb/blob/main/docs/benchmarking/trend.md)):\n\n    %s\n", strings.NewReplacer("\n", " ", "\r", " ").Replace(command))
+	}
+}
+
+func benchmarkTitle(c *history.Change) string {
+	return strings.TrimSpace(shortPackage(c.Package) + " " + cmp.Or(c.Label, c.Benchmark))
+}
+
+func formatEffect(c *history.Change) string {
+	return strings.Replace(trendverdict.Effect(c), "-", "−", 1)
 }
 
 // stateClass returns the CSS class of a change's state.
-func stateClass(c history.Change) string {
+func stateClass(c *history.Change) string {
 	if c.New() {
 		return "v-miss"
 	}

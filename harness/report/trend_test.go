@@ -47,10 +47,10 @@ func TestTrendPageSummarizesItsRuns(t *testing.T) {
 		page *TrendPage
 		want string
 	}{
-		{trendOf(24, 10, 2), "2 results are worse than before."},
+		{trendOf(24, 10, 2), "1 regression in 2 benchmarks."},
 		{trendOf(24, 0, 1), "Nothing has regressed."},
 		{torn, "Not judged: 1 file cannot be read."},
-		{trendOf(24, 2, 1), "Suspect: 1 result may be worse than before."},
+		{trendOf(24, 2, 1), "Suspect: 1 possible regression in 1 benchmark."},
 		{trendOf(3, 0, 1), "Too few runs for a verdict."},
 	} {
 		require.Contains(t, written(t, c.page.WriteHTML), `<h1 id="sentence">`+c.want)
@@ -60,9 +60,10 @@ func TestTrendPageSummarizesItsRuns(t *testing.T) {
 
 func TestTrendIsBounded(t *testing.T) {
 	p := trendOf(14, 0, 1)
-	p.Trend.Changes = make([]history.Change, 20000)
+	p.Trend.Changes = make([]history.Change, 5000)
 	for i := range p.Trend.Changes {
-		p.Trend.Changes[i].Benchmark = strings.Repeat("x", 100)
+		p.Trend.Changes[i].Benchmark = strings.Repeat("x", 400)
+		p.Trend.Changes[i].Bad = fmt.Sprint(i)
 	}
 	summary := written(t, p.WriteMarkdown)
 	require.Less(t, len(summary), 1<<20)

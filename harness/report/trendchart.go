@@ -50,7 +50,7 @@ func (p trendView) SeriesChart(s *history.Series) *trendChart {
 
 // ChangeChart returns the drawing of the series that has a change, nil if the series is gone. The levels reach to the
 // neighbouring changes.
-func (p trendView) ChangeChart(c history.Change) *trendChart {
+func (p trendView) ChangeChart(c *history.Change) *trendChart {
 	i := slices.IndexFunc(p.Trend.Series, func(s *history.Series) bool { return s.Key == c.Key && s.Machine == c.Machine })
 	if i < 0 {
 		return nil

@@ -24,7 +24,7 @@ func TestTrendVerdictShortSeriesAreNotJudgedWhileTheyAreMeasured(t *testing.T) {
 	}
 	require.Equal(t, trendverdict.Verdict{
 		Kind: trendverdict.NotJudged, Sentence: "Not judged: too few runs of 1 of 2 series.",
-		Cause: "Get in ns/op has 5 of the 14 that a change takes. The longer series show no regression.",
+		Cause: "Get (time per op) has 5 of the 14 that a change takes. The longer series show no regression.",
 	}, of(series("Put", 0, 30), series("Get", 25, 30)), "a new benchmark")
 	require.Equal(t, trendverdict.NotJudged, of(series("Put", 0, 30), series("Put", 30, 33)).Kind, "a new machine")
 	require.Equal(t, trendverdict.OK, of(series("Put", 0, 30), series("Get", 0, 5)).Kind, "a removed benchmark")
@@ -32,16 +32,44 @@ func TestTrendVerdictShortSeriesAreNotJudgedWhileTheyAreMeasured(t *testing.T) {
 
 func TestTrendVerdictCauseIsTheLargestRegression(t *testing.T) {
 	change := func(name, unit string, state history.State, effect float64) history.Change {
-		return history.Change{Key: history.Key{Benchmark: name, Unit: unit}, State: state, Before: 1, Effect: effect, Worse: true, Good: "a", Bad: "b"}
+		return history.Change{Key: history.Key{Benchmark: name, Unit: unit}, State: state, Before: 1, Effect: effect, Worse: true, Good: "a", Bad: name}
 	}
 	trend := &history.Trend{Judged: 4, Changes: []history.Change{
 		change("Put", "ns/op", history.StateRegressed, 0.9), change("Get", "ops/s", history.StateRegressed, -0.6),
 		change("Scan", "ns/op", trendverdict.StateSuspect, 5), change("Sync", "ns/op", history.StateMachine, 9),
 	}}
 	require.Equal(t, trendverdict.Verdict{
-		Kind: trendverdict.Regressed, Sentence: "2 results are worse than before.",
-		Cause: "The largest: Get in ops/s changed by -60 % between a and b.",
+		Kind: trendverdict.Regressed, Sentence: "2 regressions in 2 benchmarks.",
+		Cause: "The largest: Get (throughput) changed by -60 % between a and Get.",
 	}, trendverdict.Of(trend, 1))
+}
+
+func TestTrendVerdictFindingsShareACommit(t *testing.T) {
+	s := series("Put", 0, 30)
+	for i := range s.Points {
+		s.Points[i].Commit = fmt.Sprint("c", i)
+	}
+	change := func(id, name string, state history.State, good, bad int) history.Change {
+		return history.Change{ID: "t" + id, Key: history.Key{Benchmark: name}, State: state, Worse: state != history.StateImproved, Good: fmt.Sprint("c", good), Bad: fmt.Sprint("c", bad)}
+	}
+	trend := &history.Trend{Series: []*history.Series{s}, Changes: []history.Change{
+		change("1", "Get", history.StateRegressed, 8, 13), // it overlaps 2 and 3, and must not join them
+		change("2", "Put", history.StateRegressed, 9, 10),
+		change("3", "Get", history.StateRegressed, 10, 11),
+		change("4", "Put", history.StateDrift, 0, 29),
+		change("5", "Scan", trendverdict.StateSuspect, 9, 10),
+		change("6", "Sync", history.StateImproved, 9, 10),
+		change("7", "Put", history.StateMachine, 9, 10),
+	}}
+	var groups []string
+	for _, f := range trendverdict.Findings(trend) {
+		group := f.ID + ":"
+		for _, c := range f.Changes {
+			group += " " + c.ID
+		}
+		groups = append(groups, group)
+	}
+	require.Equal(t, []string{"g2: t2 t5", "g3: t3 t1", "t4: t4", "t6: t6", "t7: t7"}, groups)
 }
 
 func TestTrendVerdictSpikeInTheLatestRunIsNamed(t *testing.T) {

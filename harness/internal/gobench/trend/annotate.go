@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/history"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
+	"github.com/phantomdb/phantomdb/harness/internal/page/trendverdict"
 )
 
 func trendAnnotateCommand() *cli.Command {
@@ -19,8 +20,9 @@ func trendAnnotateCommand() *cli.Command {
 		Name: "trend annotate", Usage: "CHANGE... --accept REASON | --fixed REASON [flags]", Run: trendAnnotate,
 		Summary: "mark a change as accepted or fixed",
 		Help: `Annotate records how changes were dealt with, so that they no longer count
-as regressions. A change is named by its ID as show prints it; a commit stands
-for all changes whose range ends with it, and "all" for all that show lists.
+as regressions. An ID as show prints it stands for all changes of its finding, and
+show --all has the IDs of single changes. A commit stands for all changes whose range
+ends with it, and "all" for all that show lists.
 
 An accepted change begins a new history: what comes later is compared with its level.
 With a fixed one the runs since the change are excluded, and later runs are
@@ -69,17 +71,24 @@ func trendAnnotate(_ context.Context, c *cli.Console, self *cli.Command, args []
 }
 
 // annotate stores the annotation a for the unannotated changes that names select, and prints them. A name is the ID of
-// a change, the last commit of its range, or "all".
+// a finding or a change, the last commit of its range, or "all".
 func (s *trendSpec) annotate(c *cli.Console, command string, names []string, a history.Annotation) error {
 	t, _, err := s.analyse(c, command)
 	if err != nil {
 		return err
 	}
+	findings := trendverdict.Findings(t)
 	for _, name := range names {
 		n := len(a.Changes)
+		ids := []string{name}
+		if i := slices.IndexFunc(findings, func(f trendverdict.Finding) bool { return f.ID == name }); i >= 0 {
+			for _, one := range findings[i].Changes {
+				ids = append(ids, one.ID)
+			}
+		}
 		for _, one := range t.Changes {
 			open := one.State != history.StateAccepted && one.State != history.StateFixed
-			named := name == "all" || name == one.ID || len(name) >= 7 && (strings.HasPrefix(one.Bad, name) || strings.HasPrefix(name, one.Bad))
+			named := name == "all" || slices.Contains(ids, one.ID) || (len(name) >= 7 && (strings.HasPrefix(one.Bad, name) || strings.HasPrefix(name, one.Bad)))
 			if open && named && !slices.ContainsFunc(a.Changes, func(x history.Change) bool { return x.ID == one.ID }) {
 				a.Changes = append(a.Changes, one)
 			}

@@ -48,7 +48,7 @@ func TestTrendReportsARegressionOnce(t *testing.T) {
 	store := trendOf(t, 28, 16)
 	out, errs, status := phantom(t, clitest.NoGo, "trend", "show", "--store", store)
 	require.Equal(t, statusRegressed, status, out+errs)
-	require.Regexp(t, `(?m)^regressed +\+30.1 %    1 ms  1.3 ms  avg-ns  abc0015\.\.abc0016  2026-11-17  t[0-9a-f]{7}  a.b/c Put/disk=sync$`, out)
+	require.Regexp(t, `(?m)^regressed +\+30.1 %    1 ms  1.3 ms  mean latency  abc0015\.\.abc0016  2026-11-17  t[0-9a-f]{7}  a.b/c Put/disk=sync$`, out)
 	require.Contains(t, out, "\nfind the cause: PHANTOM_MODE=standard go tool phantom gate abc0015 abc0016 --packages=a.b/c --bench='^BenchmarkPut$/^disk=sync$'\n")
 
 	page, summary := filepath.Join(t.TempDir(), "t.html"), filepath.Join(t.TempDir(), "t.md")
@@ -57,7 +57,7 @@ func TestTrendReportsARegressionOnce(t *testing.T) {
 	for _, file := range []string{page, summary} {
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
-		require.Contains(t, string(text), "1 result is worse than before.")
+		require.Contains(t, string(text), "1 regression in 1 benchmark.")
 		require.Contains(t, string(text), "abc0015 to abc0016")
 	}
 

@@ -42,7 +42,7 @@ func TestImportOfAHistory(t *testing.T) {
 
 	out, errs, status := phantom(t, clitest.NoGo, "trend", "show", "--store", store)
 	require.Equal(t, statusRegressed, status, out+errs)
-	require.Regexp(t, `(?m)^regressed +\+7.95 % .* ns/op +abc0024\.\.abc0025 +2023-12-09 .* Put$`, out)
+	require.Regexp(t, `(?m)^regressed +\+7.95 % .* time per op +abc0024\.\.abc0025 +2023-12-09 .* Put$`, out)
 	require.Contains(t, out, "gate abc0024 abc0025 --packages=./... --bench='^BenchmarkPut$'\n")
 }
 

@@ -16,9 +16,8 @@ func trendReportCommand() *cli.Command {
 	return &cli.Command{
 		Name: "trend report", Usage: "[flags]", Run: trendReport,
 		Summary: "write the changes as a page or in Markdown, with charts",
-		Help: `Report makes a page of what show lists: the changes by the commits between which they
-lie, each with a chart of its series, and then every series. The file needs no
-network.
+		Help: `Report makes a page of what show lists: each finding with its chart and the command
+that finds its cause, and then every series, folded. The file needs no network.
 
 Examples:
 

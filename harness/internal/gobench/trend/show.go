@@ -8,6 +8,7 @@ import (
 	"math"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/phantomdb/phantomdb/harness/history"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
@@ -25,7 +26,8 @@ func trendShowCommand() *cli.Command {
 		Help: fmt.Sprintf(`Show lists the changes of the last runs. A change point is a lasting shift of level,
 not one slow run. Detection needs at least %d runs, and is reliable with twelve before
 the change and six after it; a noisy series needs more. The first commit of a change's
-range has the old level, and the second the new one.
+range has the old level, and the second the new one. Changes that the same commit can
+explain are one finding, with one row; --all lists each of them.
 
   regressed  worse, and still so: find out why, or annotate it
   drift      changes gradually; for the worse, it is a regression too
@@ -46,9 +48,8 @@ A line such as "Unit hit-ratio better=higher" in the results says which way a un
 gets better. Without one rates (req/s) get better upwards, and times and costs
 (ms/block) downwards.
 
-"by computing" and "by syncing" say that values are divided by that part of the
-reference, because that reduces their variance. "by other benchmarks" says the same
-of the speed that all benchmarks of a run show.
+Values are "normalized" if dividing them by the machine's speed in each run reduces
+their variance. The reference measures that speed, and so do the other benchmarks.
 
 Exit status: 0 if nothing has regressed; 4 if something has, without an annotation;
 2 if the directory cannot be read; otherwise 3 if a result is suspect or not judged:
@@ -62,7 +63,7 @@ func trendShow(_ context.Context, c *cli.Console, self *cli.Command, args []stri
 	fs := flag.NewFlagSet("show", flag.ContinueOnError)
 	var s trendSpec
 	s.addFlags(fs)
-	all := fs.Bool("all", false, "also list every series")
+	all := fs.Bool("all", false, "also list each change of a finding, and every series")
 	var asJSON cli.Format
 	asJSON.DefineJSON(fs)
 	rest, err := self.Parse(c, fs, args)
@@ -87,13 +88,36 @@ func trendShow(_ context.Context, c *cli.Console, self *cli.Command, args []stri
 	doc := struct {
 		Status int `json:"status"`
 		trendverdict.Verdict
-		Problems []string `json:"problems,omitempty"`
+		Problems []string      `json:"problems,omitempty"`
+		Findings []findingJSON `json:"findings"`
 		*history.Trend
-	}{Status: status, Verdict: v, Trend: &listed}
+	}{Status: status, Verdict: v, Findings: findingsJSON(t), Trend: &listed}
 	for _, p := range problems {
 		doc.Problems = append(doc.Problems, p.String())
 	}
 	return benchio.Finish(c, self.Name, cli.Show(c, func() { writeTrend(c, v, t, *all) }, cli.JSON(&asJSON, doc)), status)
+}
+
+// A findingJSON refers to its changes by their IDs.
+type findingJSON struct {
+	ID      string        `json:"id"`
+	State   history.State `json:"state"`
+	Good    string        `json:"good"`
+	Bad     string        `json:"bad"`
+	Changes []string      `json:"changes"`
+	Command string        `json:"command,omitempty"`
+}
+
+func findingsJSON(t *history.Trend) []findingJSON {
+	list := []findingJSON{}
+	for _, f := range trendverdict.Findings(t) {
+		one := findingJSON{ID: f.ID, State: f.Lead().State, Good: f.Lead().Good, Bad: f.Lead().Bad, Command: f.Command()}
+		for _, c := range f.Changes {
+			one.Changes = append(one.Changes, c.ID)
+		}
+		list = append(list, one)
+	}
+	return list
 }
 
 // analyse reads the selected runs and finds the changes. It prints problems of files.
@@ -152,39 +176,27 @@ var statePaint = map[history.State]cli.Paint{
 	history.StateRecovered: cli.Dim, history.StateGone: cli.Dim, history.StateAccepted: cli.Dim, history.StateFixed: cli.Dim,
 }
 
-// writeTrend prints the verdict, the changes, with all also every series, and a description of the history.
+// writeTrend prints the verdict, the findings, with all also their changes and every series, and a description of the history.
 func writeTrend(c *cli.Console, v trendverdict.Verdict, t *history.Trend, all bool) {
 	fmt.Fprintf(c.Out, "%s\n\n", errorkinds.Printable(strings.TrimSpace(v.Sentence+" "+v.Cause)))
-	if len(t.Changes) > 0 {
-		x := cli.Table{Head: []string{"state", "change", "before", "after", "unit", "commits", "date", "id", "benchmark"},
-			Right: []bool{false, true, true, true, false, false, false, false, false}}
-		for _, one := range t.Changes {
-			paint := statePaint[one.State]
-			if one.New() {
-				paint = cli.Red
-			}
-			x.Add(cli.Text(string(one.State), paint), cli.Text(describeEffect(&one), cli.Plain), cli.Text(cli.Human(one.Before, one.Unit), cli.Plain), cli.Text(cli.Human(one.After, one.Unit), cli.Plain),
-				cli.Text(one.Unit+referenceSuffix(one.By), cli.Plain), cli.Text(one.Good+".."+one.Bad, cli.Plain), cli.Text(one.Time.Format("2006-01-02"), cli.Plain), cli.Text(one.ID, cli.Plain), cli.Text(strings.TrimSpace(benchio.ShortPackage(one.Package)+" "+one.Label), cli.Dim))
-		}
-		x.Write(c, c.Out)
+	findings := trendverdict.Findings(t)
+	if len(findings) > 0 {
+		findingTable(findings, all).Write(c, c.Out)
 		fmt.Fprintln(c.Out)
 	}
-	for _, one := range t.Changes {
-		if one.Reason != "" {
-			fmt.Fprintf(c.Out, "%s %s: %s\n", one.ID, one.State, one.Reason)
+	for _, f := range findings {
+		if lines := detailLines(f); len(lines) > 0 {
+			for _, line := range lines {
+				fmt.Fprintln(c.Out, errorkinds.Printable(line))
+			}
+			fmt.Fprintln(c.Out)
 		}
-		if len(one.Also) > 0 && (one.New() || one.State == trendverdict.StateSuspect) {
-			fmt.Fprintf(c.Out, "%s: also different from then on: %s\n", one.ID, strings.Join(one.Also, ", "))
-		}
-	}
-	for _, command := range t.Causes() {
-		fmt.Fprintf(c.Out, "find the cause: %s\n", command)
 	}
 	if all {
 		x := cli.Table{Head: []string{"last", "noise", "runs", "trend", "unit", "benchmark"}, Right: []bool{true, true, true, false, false, false}}
 		for _, s := range t.Series {
 			x.Add(cli.Text(cli.Human(s.Points[len(s.Points)-1].Value, s.Unit), cli.Plain), cli.Text(fmt.Sprintf("%.1f %%", 100*s.Noise), cli.Plain), cli.Text(fmt.Sprint(len(s.Points)), cli.Plain),
-				cli.Text(sparkline(s.Points), cli.Plain), cli.Text(s.Unit+referenceSuffix(s.By), cli.Plain), cli.Text(strings.TrimSpace(benchio.ShortPackage(s.Package)+" "+s.Label), cli.Dim))
+				cli.Text(sparkline(s.Points), cli.Plain), cli.Text(s.Unit+normalizedSuffix(s.By), cli.Plain), cli.Text(strings.TrimSpace(benchio.ShortPackage(s.Package)+" "+s.Label), cli.Dim))
 		}
 		x.Write(c, c.Out)
 		fmt.Fprintln(c.Out)
@@ -200,16 +212,70 @@ func writeTrend(c *cli.Console, v trendverdict.Verdict, t *history.Trend, all bo
 	fmt.Fprintf(c.Out, "%s %s, %d series, %s\n", textfmt.Plural(t.Runs, "run"), when, len(t.Series), judged)
 }
 
-// referenceSuffix returns a suffix for a unit, such as " by computing". by names the calibration measurement by which
-// the values were divided. The suffix is "" if they were not.
-func referenceSuffix(by string) string {
+// findingTable has a row for each finding. With all, each change of a finding follows it.
+func findingTable(findings []trendverdict.Finding, all bool) *cli.Table {
+	x := &cli.Table{Head: []string{"state", "change", "before", "after", "metric", "commits", "date", "id", "benchmark"}, Right: []bool{false, true, true, true, false, false, false, false, false}}
+	add := func(c *history.Change, indent, id, others string) {
+		paint := statePaint[c.State]
+		if c.New() {
+			paint = cli.Red
+		}
+		x.Add(cli.Text(indent+string(c.State), paint), cli.Cell{Text: trendverdict.Effect(c)}, cli.Cell{Text: cli.Human(c.Before, c.Unit)}, cli.Cell{Text: cli.Human(c.After, c.Unit)},
+			cli.Cell{Text: trendverdict.Metric(c.Unit) + normalizedSuffix(c.By)}, cli.Cell{Text: c.Good + ".." + c.Bad}, cli.Cell{Text: c.Time.Format(time.DateOnly)},
+			cli.Cell{Text: id}, cli.Text(benchmarkName(c)+others, cli.Dim))
+	}
+	for _, f := range findings {
+		others := ""
+		if n := len(f.ByBenchmark()) - 1; n > 0 {
+			others = fmt.Sprintf(" and %d more", n)
+		}
+		add(f.Lead(), "", f.ID, others)
+		for i := 0; all && len(f.Changes) > 1 && i < len(f.Changes); i++ {
+			add(&f.Changes[i], "  ", f.Changes[i].ID, "")
+		}
+	}
+	return x
+}
+
+// maxListed bounds the benchmarks below the table for one finding.
+const maxListed = 5
+
+// detailLines returns the annotation of a finding, or else what an open one affects and the command that finds its cause.
+func detailLines(f trendverdict.Finding) (lines []string) {
+	lead := f.Lead()
+	if lead.Reason != "" {
+		return []string{fmt.Sprintf("%s %s: %s", f.ID, lead.State, lead.Reason)}
+	}
+	if !f.IsOpen() {
+		return nil
+	}
+	groups := f.ByBenchmark()
+	for _, changes := range groups[:min(len(groups), maxListed)] {
+		lines = append(lines, fmt.Sprintf("%s: %s: %s", f.ID, benchmarkName(&changes[0]), trendverdict.Effects(changes)))
+	}
+	if n := len(groups) - maxListed; n > 0 {
+		lines = append(lines, fmt.Sprintf("%s: and %s, which --all lists", f.ID, textfmt.Plural(n, "more benchmark")))
+	}
+	if len(lead.Also) > 0 {
+		lines = append(lines, fmt.Sprintf("%s: also different from then on: %s", f.ID, strings.Join(lead.Also, ", ")))
+	}
+	if command := f.Command(); command != "" {
+		lines = append(lines, "find the cause: "+command)
+	}
+	return lines
+}
+
+func benchmarkName(c *history.Change) string {
+	return strings.TrimSpace(benchio.ShortPackage(c.Package) + " " + c.Label)
+}
+
+// normalizedSuffix marks values that are divided by the machine's speed.
+func normalizedSuffix(by string) string {
 	if by == "" {
 		return ""
 	}
-	return " by " + by
+	return " (normalized)"
 }
-
-func formatChange(share float64) string { return textfmt.SignedDigits(100*share, 3) + " %" }
 
 // sparkWidth is the number of runs in a sparkline.
 const sparkWidth = 30
@@ -231,12 +297,4 @@ func sparkline(points []history.Point) string {
 		s.WriteRune(bars[i])
 	}
 	return s.String()
-}
-
-// describeEffect formats the relative change, which a level of 0 does not have.
-func describeEffect(c *history.Change) string {
-	if c.Before == 0 {
-		return "from 0"
-	}
-	return formatChange(c.Effect)
 }

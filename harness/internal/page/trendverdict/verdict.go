@@ -36,32 +36,43 @@ type Verdict struct {
 
 // Of returns the verdict on a trend, from a store of which some files may be unreadable.
 func Of(t *history.Trend, unreadable int) Verdict {
-	rows := func(is func(c *history.Change) bool) []history.Change {
-		return slices.DeleteFunc(slices.Clone(t.Changes), func(c history.Change) bool { return !is(&c) })
+	all := Findings(t)
+	findings := func(is func(lead *history.Change) bool) []Finding {
+		return slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return !is(f.Lead()) })
 	}
-	regressions := rows((*history.Change).New)
-	suspects := rows(func(c *history.Change) bool { return c.State == StateSuspect })
-	undirected := rows(func(c *history.Change) bool { return c.State == history.StateChanged })
+	regressions := findings((*history.Change).New)
+	suspects := findings(func(c *history.Change) bool { return c.State == StateSuspect })
+	undirected := findings(func(c *history.Change) bool { return c.State == history.StateChanged })
 	short := tooShort(t.Series)
 	switch {
 	case len(regressions) > 0:
-		verb := map[bool]string{true: "is", false: "are"}[len(regressions) == 1]
-		return Verdict{Regressed, fmt.Sprintf("%s %s worse than before.", textfmt.Plural(len(regressions), "result"), verb), describeLargest(regressions) + "."}
+		return Verdict{Regressed, count(regressions, "regression") + ".", describeLargest(regressions) + "."}
 	case len(suspects) > 0:
-		return Verdict{Suspect, "Suspect: " + textfmt.Plural(len(suspects), "result") + " may be worse than before.", describeLargest(suspects) + "; more runs will confirm or clear it."}
+		return Verdict{Suspect, "Suspect: " + count(suspects, "possible regression") + ".", describeLargest(suspects) + "; more runs will confirm or clear it."}
 	case t.Judged == 0:
 		return Verdict{NotJudged, "Too few runs for a verdict.", fmt.Sprintf("A change takes %d runs of a series.", history.LeastPoints)}
 	case unreadable > 0:
 		return Verdict{Incomplete, "Not judged: " + textfmt.Plural(unreadable, "file") + " cannot be read.", "The other runs show no regression."}
 	case len(undirected) > 0:
-		return Verdict{NotJudged, "Not judged: " + textfmt.Plural(len(undirected), "result") + " changed, for better or worse.",
-			fmt.Sprintf(`%s; annotate the change, or declare a direction: by "Unit %s better=lower" or higher in results, or by a column's name such as time_ms or rows_per_s.`, describeLargest(undirected), undirected[0].Unit)}
+		return Verdict{NotJudged, "Not judged: " + count(undirected, "change") + ", for better or worse.",
+			fmt.Sprintf(`%s; annotate the change, or declare a direction: by "Unit %s better=lower" or higher in results, or by a column's name such as time_ms or rows_per_s.`, describeLargest(undirected), undirected[0].Lead().Unit)}
 	case len(short) > 0:
 		s := short[0]
 		return Verdict{NotJudged, fmt.Sprintf("Not judged: too few runs of %d of %d series.", len(short), len(t.Series)),
 			fmt.Sprintf("%s has %d of the %d that a change takes. The longer series show no regression.", name(s.Label, s.Key), len(s.Points), history.LeastPoints)}
 	}
 	return Verdict{Kind: OK, Sentence: "Nothing has regressed.", Cause: describeSpike(t)}
+}
+
+// count says how many findings there are, and in how many benchmarks.
+func count(findings []Finding, noun string) string {
+	benchmarks := map[benchmark]bool{}
+	for _, f := range findings {
+		for i := range f.Changes {
+			benchmarks[benchmarkOf(&f.Changes[i])] = true
+		}
+	}
+	return textfmt.Plural(len(findings), noun) + " in " + textfmt.Plural(len(benchmarks), "benchmark")
 }
 
 // describeSpike names the series whose latest run is farthest from its level, if that is by half or more. A reader sees it in the chart,
@@ -108,11 +119,10 @@ func tooShort(all []*history.Series) (short []*history.Series) {
 	return short
 }
 
-// describeLargest describes the change with the largest factor between its levels, and moves it to the front.
-func describeLargest(changes []history.Change) string {
-	factor := func(c history.Change) float64 { return max(1+c.Effect, 1/(1+c.Effect)) }
-	sorting.Stable(changes, func(a, b history.Change) int { return cmp.Compare(factor(b), factor(a)) })
-	c, verb := changes[0], "changed"
+// describeLargest describes the finding whose lead has the largest factor between its levels, and moves it to the front.
+func describeLargest(findings []Finding) string {
+	sorting.Stable(findings, func(a, b Finding) int { return cmp.Compare(factor(b.Lead()), factor(a.Lead())) })
+	c, verb := findings[0].Lead(), "changed"
 	if c.From != c.To {
 		verb = "drifted"
 	}
@@ -120,7 +130,7 @@ func describeLargest(changes []history.Change) string {
 	if c.Before == 0 {
 		text = fmt.Sprintf("%s %s from 0 to %s between %s and %s", name(c.Label, c.Key), verb, textfmt.Digits(c.After, 3), c.Good, c.Bad)
 	}
-	if len(changes) > 1 {
+	if len(findings) > 1 {
 		text = "The largest: " + text
 	}
 	return text
@@ -130,5 +140,5 @@ func name(label string, k history.Key) string {
 	if label = cmp.Or(label, k.Benchmark); strings.HasPrefix(k.Unit, label) { // a column of a table
 		return k.Unit
 	}
-	return label + " in " + k.Unit
+	return label + " (" + Metric(k.Unit) + ")"
 }
