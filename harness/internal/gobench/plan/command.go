@@ -154,8 +154,14 @@ func runPlan(ctx context.Context, c *cli.Console, self *cli.Command, args []stri
 	}
 	var capacities []plan.Capacity
 	if s.metric == "" {
+		reading := *c
+		if !s.verifies { // the answer is the first line, unless the user has to wait for it
+			caveats := new(strings.Builder)
+			reading.Err = caveats
+			defer func() { fmt.Fprint(c.Err, caveats) }()
+		}
 		var status int
-		if capacities, status = s.readCapacities(c); status != cli.StatusOK {
+		if capacities, status = s.readCapacities(&reading); status != cli.StatusOK {
 			return status
 		}
 	}
@@ -208,8 +214,10 @@ func (s *planSpec) readCapacities(c *cli.Console) ([]plan.Capacity, int) {
 	if s.curve = (&nodeCurve{work: map[int]float64{s.machines: 1}}); len(s.scaling) == 0 {
 		return list, cli.StatusOK
 	}
-	if set, read = benchio.ReadResults(c, "plan", s.scaling...); read == cli.StatusBadInput {
-		return nil, read
+	if !slices.Equal(s.scaling, s.files) { // validate's results have both, and their problems are printed already
+		if set, read = benchio.ReadResults(c, "plan", s.scaling...); read == cli.StatusBadInput {
+			return nil, read
+		}
 	}
 	var err error
 	if s.curve, err = findNodeCurve(set); err != nil {
