@@ -143,9 +143,11 @@ func reportResultProblems(c *cli.Console, set *results.Set, entries []*baseline.
 		// Without service levels, which depend on the mode of the harness, the results of any benchmark can be judged.
 		set.Problems = slices.DeleteFunc(set.Problems, func(p results.Problem) bool { return p.Kind.IsForeign() })
 	}
+	// An excerpt of validate's results may lack the line with the mode. They are still the harness's, and no service level applies.
+	isOfValidate := slices.ContainsFunc(set.Samples, func(s *results.Sample) bool { return benchtext.IsOfValidate(s.Package, s.Base) })
 	for _, p := range set.Problems {
 		c.Remark("check", "%v", p)
-		bad = bad || p.Kind.Bad()
+		bad = bad || (p.Kind.Bad() && (p.Kind != results.Foreign || !isOfValidate))
 	}
 	return bad
 }

@@ -297,6 +297,7 @@ func TestCheckJudgesTheProcessesOfValidate(t *testing.T) {
 	check("pkg: a.b/c\nBenchmarkPut 100 5 ns/op\n", cli.StatusBadInput, "not inside a module")
 	check(rows("standard", "1100"), cli.StatusOK, "2 pass")
 	check(rows("standard", "1 not-durable 1100"), cli.StatusMissing, "did not sync to a disk")
+	check(strings.TrimPrefix(rows("standard", "1100"), "phantom-mode: standard\n"), cli.StatusMissing, "without a phantom-mode line")
 	check(rows("quick", "900"), cli.StatusMissing, "no baseline applies")
 	check(rows("long-running", "900")+"BenchmarkProcessSoak/clients=7 60 0.5 heap-growth\n", cli.StatusMiss, "missed: leak-heap")
 }
