@@ -232,3 +232,13 @@ func TestConcurrentIndexUnderLoad(t *testing.T) {
 		requireEntries(t, w, admin)
 	})
 }
+
+// An index has no comment of an earlier one with its name.
+func TestCommentStaysWithItsIndex(t *testing.T) {
+	steps := []step{{"create table t (id int primary key, n int)", nil}, {"create index x on t (n)", nil}}
+	for _, ddl := range []string{"drop index x", "drop index concurrently x", "alter index x rename to y"} {
+		steps = append(steps, step{"comment on index x is 'old'", nil}, step{ddl, nil}, step{"create index x on t (n)", nil},
+			step{"select count(obj_description('x'::regclass, 'pg_class'))", []string{"0"}})
+	}
+	playAlone(t, append(steps, step{"select obj_description('y'::regclass, 'pg_class')", []string{"old"}}))
+}

@@ -1,6 +1,7 @@
 package binder
 
 import (
+	"maps"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -128,12 +129,29 @@ func (b *ddlBinder) renameIndexIn(t *catalog.Table, name, newName string) error 
 	if b.schema.IsNameTaken(catalog.QualifiedName(t.Namespace, newName)) {
 		return sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", newName)
 	}
+	MoveIndexComment(t, name, newName)
 	for i := range t.Indexes {
 		if t.Indexes[i].Name == name {
 			t.Indexes[i].Name = newName
 		}
 	}
 	return nil
+}
+
+// MoveIndexComment gives the comment of an index to its new name, or removes it if that is "". Comments are stored by name, so the next
+// index with the old name would inherit it. t must be a copy that still has the index.
+func MoveIndexComment(t *catalog.Table, name, newName string) {
+	prefixes := []string{catalog.IndexCommentPrefix}
+	if !t.HasConstraint(name) || slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return x.Name == name && x.Constraint }) {
+		prefixes = append(prefixes, "") // otherwise that comment is of a check or a foreign key
+	}
+	t.Comments = maps.Clone(t.Comments)
+	for _, prefix := range prefixes {
+		if text, found := t.Comments[prefix+name]; found && newName != "" {
+			t.Comments[prefix+newName] = text
+		}
+		delete(t.Comments, prefix+name)
+	}
 }
 
 // renameConstraint renames a constraint of any kind, with its index if it has one.

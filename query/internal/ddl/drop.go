@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -222,7 +223,9 @@ func (ch *Change) dropIndex(tx *txn.Tx, schema *catalog.Schema, name string, r *
 	if err != nil {
 		return nil, err
 	}
-	return schema.DropIndex(tx, schema.Table(t.QualifiedName()), x)
+	t = schema.Table(t.QualifiedName()).Copy()
+	binder.MoveIndexComment(t, x.Name, "")
+	return schema.DropIndex(tx, t, x)
 }
 
 func (ch *Change) dropSequence(tx *txn.Tx, schema *catalog.Schema, name string, r *dropSet) (*catalog.Schema, error) {

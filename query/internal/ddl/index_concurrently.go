@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -161,6 +162,7 @@ func (ch *Change) dropIndexConcurrently(ctx context.Context) error {
 			return sqlstate.New(sqlstate.ObjectInUse, "index %q was changed while it was being dropped", x.Name)
 		}
 		c := t.Copy()
+		binder.MoveIndexComment(c, x.Name, "")
 		c.Indexes = slices.DeleteFunc(c.Indexes, func(o catalog.Index) bool { return o.ID == x.ID })
 		_, err := schema.AlterInSteps(tx, c)
 		return errors.Join(err, catalog.DropEntries(tx, t, x.ID), catalog.EndBuild(tx, x.Build))
