@@ -30,6 +30,38 @@ func (s *Statement) add(other Statement) {
 	s.Buffers += other.Buffers
 }
 
+// IsHidden reports whether the statement is of another role, and the view does not show its text.
+func (s *Statement) IsHidden() bool { return s.Query == hiddenText }
+
+// Since returns what the counters of a later Read have gained over an earlier one. A statement that was reset or evicted counts whole.
+func Since(earlier, later []Statement) (gained []Statement) {
+	type key struct{ query, role string }
+	sumByKey := func(list []Statement) (sums map[key]*Statement, order []key) {
+		sums = map[key]*Statement{}
+		for _, s := range list {
+			k := key{s.Query, s.Role}
+			if sums[k] == nil {
+				sums[k] = &Statement{Query: s.Query, Role: s.Role}
+				order = append(order, k)
+			}
+			sums[k].add(s)
+		}
+		return sums, order
+	}
+	old, _ := sumByKey(earlier)
+	now, order := sumByKey(later)
+	for _, k := range order {
+		s := now[k]
+		if o := old[k]; o != nil && o.Calls <= s.Calls {
+			s.add(Statement{Calls: -o.Calls, Rows: -o.Rows, Milliseconds: -o.Milliseconds, Buffers: -o.Buffers})
+		}
+		if s.Calls > 0 || s.Query == lostText {
+			gained = append(gained, *s)
+		}
+	}
+	return gained
+}
+
 func (s *Statement) perCall() work {
 	return work{s.Rows / max(s.Calls, 1), s.Buffers / max(s.Calls, 1)}
 }

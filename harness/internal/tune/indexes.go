@@ -59,6 +59,7 @@ func (t *tuner) searchIndexes(ctx context.Context) error {
 			return err
 		}
 		tried[x.String()], f.Cause = x, x.cause
+		f.candidate.Fix, f.candidate.Names, f.candidate.SearchPath = x.Fix, names[x.String()], t.copy.searchPath
 		t.add(f)
 	}
 }
@@ -132,6 +133,8 @@ func changeOf(fix diagnosis.Fix, names []string) change {
 type build struct {
 	Error string
 	Bytes float64
+	// KeyBytes is the size of the longest key. Only --apply measures it.
+	KeyBytes float64
 	footprint
 }
 
@@ -143,7 +146,10 @@ func (t *tuner) judgeFix(ctx context.Context, x candidate, names []string, befor
 		f.Reason = fmt.Sprintf("its statements take less than %.0f %% of the time", 100*minShare)
 		return f, nil
 	}
-	b, err := remember(t.journal, fmt.Sprintf("building %s: %v", c.Title, t.best), func() (build, error) { return t.build(ctx, c, x.Table, names) })
+	if f.Reason = t.applier.hold(c.Title); f.Reason != "" {
+		return f, nil
+	}
+	b, err := remember(t.journal, fmt.Sprintf("building %s: %v", c.Title, t.best), func() (build, error) { return t.build(ctx, c, x.Fix, names) })
 	// The plans of a partitioned table name the indexes of its partitions.
 	isUnused := !x.Table.IsPartitioned && slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(b.Indexes, name) })
 	isSame := b.Outlines == before.Outlines && b.Work.Buffers > 0.7*before.Work.Buffers-1 && x.ShardBy == ""
@@ -161,11 +167,12 @@ func (t *tuner) judgeFix(ctx context.Context, x candidate, names []string, befor
 		f, err = t.judge(ctx, t.best, c)
 	}
 	f.Bytes = b.Bytes
+	f.candidate.Bytes, f.candidate.KeyBytes = int64(b.Bytes), int64(b.KeyBytes)
 	return f, err
 }
 
 // build applies a change on top of the confirmed ones, and traces the workload.
-func (t *tuner) build(ctx context.Context, c change, table diagnosis.TableName, names []string) (b build, err error) {
+func (t *tuner) build(ctx context.Context, c change, fix diagnosis.Fix, names []string) (b build, err error) {
 	if err := t.checkBudget(); err != nil {
 		return b, err
 	}
@@ -181,11 +188,34 @@ func (t *tuner) build(ctx context.Context, c change, table diagnosis.TableName, 
 	}
 	traced, err := t.trace(ctx, t.best.with(c))
 	for _, name := range names {
-		bytes, wrong := t.sizeOf(ctx, table, table.SchemaSQL+"."+name)
+		bytes, wrong := t.sizeOf(ctx, fix.Table, fix.Table.SchemaSQL+"."+name)
 		b.Bytes, err = b.Bytes+bytes, errors.Join(err, wrong)
+	}
+	if err == nil && t.applier.manager != nil {
+		b.KeyBytes, err = t.longestKey(ctx, fix)
 	}
 	b.footprint = footprintOf(traced)
 	return b, err
+}
+
+// longestKey returns the most bytes that a row of the copy has in one of a fix's B-trees.
+func (t *tuner) longestKey(ctx context.Context, fix diagnosis.Fix) (bytes float64, err error) {
+	config := t.copy.Admin()
+	config.RuntimeParams["search_path"], config.RuntimeParams["statement_timeout"] = t.copy.searchPath, "0"
+	err = sqladdress.With(ctx, config, func(conn *pgconn.PgConn) error {
+		for _, x := range fix.Indexes {
+			if x.Method != "" {
+				continue
+			}
+			rows, err := sqlrows.Query(ctx, conn, fmt.Sprintf("select max(octet_length(concat(%s))) from %s", strings.Join(x.Values(), ", "), x.Table.SQL))
+			if err != nil {
+				return err
+			}
+			bytes = max(bytes, rows[0].Number(0))
+		}
+		return nil
+	})
+	return bytes, err
 }
 
 // sizeOf returns the bytes of an index of the copy.

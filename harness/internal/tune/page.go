@@ -11,7 +11,9 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/paired"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/page/webpage"
+	"github.com/phantomdb/phantomdb/harness/internal/tune/live"
 )
 
 //go:embed page.html
@@ -20,7 +22,9 @@ var pageText string
 var page = sync.OnceValue(func() *template.Template {
 	relative := func(e effect) string { return paired.FormatChange(float64(e.After+1)/float64(e.Before+1) - 1) }
 	percent := func(share float64) string { return fmt.Sprintf("%.0f %%", 100*share) }
-	return template.Must(template.New("tune").Funcs(template.FuncMap{"duration": formatDuration, "relative": relative, "percent": percent}).Parse(pageText))
+	return template.Must(template.New("tune").Funcs(template.FuncMap{
+		"duration": formatDuration, "relative": relative, "percent": percent, "facts": factsOf, "limits": limitsOf, "count": textfmt.Thousands,
+	}).Parse(pageText))
 })
 
 // A bar is the interval of a gain. Its positions are percentages of a logarithmic axis.
@@ -63,7 +67,13 @@ func (r *report) bars() (bars []bar, marks []axisMark, zero float64) {
 
 func (r *report) writePage(w io.Writer) error {
 	bars, marks, zero := r.bars()
+	headline := r.sentence()
+	if r.Applied != nil {
+		headline = appliedSentence(r.Applied)
+	}
 	return page().Execute(w, struct {
+		Headline                           string
+		Applied                            *live.Report
 		Sentence, About, Made, Apply, Undo string
 		Recommended, Others                []finding
 		Notes                              []string
@@ -74,7 +84,7 @@ func (r *report) writePage(w io.Writer) error {
 		Zero                               float64
 		Style                              template.CSS
 	}{
-		r.sentence(), fmt.Sprintf("%s · %s", r.Server, r.Workload), time.Now().Format("2 January 2006, 15:04 MST"), r.script(false), r.script(true),
+		headline, r.Applied, r.sentence(), fmt.Sprintf("%s · %s", r.Server, r.Workload), time.Now().Format("2 January 2006, 15:04 MST"), r.script(false), r.script(true),
 		r.with(confirmed, onlyCosts), r.with(rejected, unmeasured), r.allNotes(), r.slowHeading(), r.StillSlow, bars, marks, zero, webpage.Style(),
 	})
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/redact"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
+	"github.com/phantomdb/phantomdb/harness/internal/tune/live"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -42,6 +43,8 @@ type report struct {
 	// Coverage is the share of the server's time that a workload from pg_stat_statements has.
 	Coverage  float64         `json:"coverage,omitempty"`
 	StillSlow []slowStatement `json:"still_slow,omitempty"`
+	// Applied is what --apply has done on the user's server.
+	Applied *live.Report `json:"applied,omitempty"`
 }
 
 // A verdict is the outcome of a change.
@@ -62,6 +65,9 @@ type finding struct {
 	Cause       string       `json:"cause,omitempty"` // the problem that it was to fix
 	Bytes       float64      `json:"bytes,omitempty"` // of an index
 	Measurement *measurement `json:"measurement,omitempty"`
+
+	// candidate has Indexes if the change only builds some.
+	candidate live.Candidate
 }
 
 // A measurement summarizes pairs.
@@ -95,8 +101,10 @@ func shownText(k statementtimes.Key) string {
 
 // redact removes passwords and row values. The changes keep their constants, without which they could not be applied.
 func (r *report) redact(redactor *redact.Redactor) {
-	original := slices.Clone(r.Findings)
+	original, applied := slices.Clone(r.Findings), r.Applied
+	r.Applied = nil // package live has redacted it
 	redactor.Fields(reflect.ValueOf(r))
+	r.Applied = applied
 	for i, f := range original {
 		r.Findings[i].change = f.change
 	}
@@ -178,9 +186,18 @@ func (r *report) print(c *cli.Console, o *options) error {
 }
 
 func (r *report) printText(c *cli.Console, o *options) {
-	fmt.Fprintf(c.Out, "%s, %s, %s\n\n%s\n", r.Server, r.Workload, cli.Clock(time.Duration(r.Seconds*1e9)), r.sentence())
+	fmt.Fprintf(c.Out, "%s, %s, %s\n\n", r.Server, r.Workload, cli.Clock(time.Duration(r.Seconds*1e9)))
+	if r.Applied != nil {
+		printApplied(c, r.Applied, o.dir)
+		fmt.Fprint(c.Out, "\nOn the copy: ")
+	}
+	fmt.Fprintln(c.Out, r.sentence())
 	for _, f := range r.with(confirmed) {
-		fmt.Fprintf(c.Out, "\n%s\n  %s\n", c.Paint(cli.Green, errorkinds.Printable(f.Apply)), f.Figures())
+		heading := c.Paint(cli.Green, errorkinds.Printable(f.Apply))
+		if r.builtFor(f) != nil { // the user has nothing to run
+			heading = errorkinds.Printable(f.Title)
+		}
+		fmt.Fprintf(c.Out, "\n%s\n  %s\n", heading, f.Figures())
 		if f.Cause != "" {
 			fmt.Fprintf(c.Out, "  without it, %s\n", f.Cause)
 		}
@@ -205,7 +222,11 @@ func (r *report) printText(c *cli.Console, o *options) {
 	for _, note := range r.allNotes() {
 		fmt.Fprintln(c.Out, note)
 	}
-	fmt.Fprintf(c.Out, "Nothing was applied. See %s, undo.sql and tune.html.\n", filepath.Join(o.dir, "apply.sql"))
+	applied := "Nothing was applied"
+	if r.Applied != nil {
+		applied = "Nothing else was applied"
+	}
+	fmt.Fprintf(c.Out, "%s. See %s, undo.sql and tune.html.\n", applied, filepath.Join(o.dir, "apply.sql"))
 	for i, s := range r.StillSlow {
 		if i == 0 {
 			fmt.Fprintf(c.Out, "\n%s:\n", r.slowHeading())
@@ -236,7 +257,7 @@ func (r *report) allNotes() []string {
 	return notes
 }
 
-// script returns the SQL that applies or undoes the changes. Those that drop an index are comments.
+// script returns the SQL that applies or undoes the changes. Those that drop an index are comments, and those of --apply have no SQL.
 func (r *report) script(undoes bool) string {
 	var b strings.Builder
 	comment := func(text string) { fmt.Fprintf(&b, "-- %s\n", errorkinds.Printable(text)) }
@@ -254,9 +275,13 @@ func (r *report) script(undoes bool) string {
 		if b.WriteString("\n"); undoes {
 			sql = f.Undo
 		}
-		if comment(f.Title + ": " + f.Figures()); f.Verdict == onlyCosts {
+		comment(f.Title + ": " + f.Figures())
+		switch x := r.builtFor(f); {
+		case x != nil:
+			comment(fmt.Sprintf("--apply has built it, and it is %s: %s.", x.State, x.Reason))
+		case f.Verdict == onlyCosts:
 			comment("Only if no other client needs the index: " + sql)
-		} else {
+		default:
 			b.WriteString(sql + "\n")
 		}
 	}
@@ -270,6 +295,13 @@ func (r *report) keepEarlierScripts(dir string) error {
 		return filepath.Join(dir, fmt.Sprintf("%s.%d.sql", name, number))
 	}
 	names, number := []string{"apply", "undo"}, 1
+	if r.Applied != nil { // each round would leave another copy of the same advice
+		apply, _ := os.ReadFile(filepath.Join(dir, "apply.sql")) // a missing script has no statements
+		undo, _ := os.ReadFile(filepath.Join(dir, "undo.sql"))
+		if slices.Equal(sqlLine.FindAllString(string(apply)+string(undo), -1), sqlLine.FindAllString(r.script(false)+r.script(true), -1)) {
+			return nil
+		}
+	}
 	for slices.ContainsFunc(names, func(name string) bool {
 		_, err := os.Lstat(path(name, number))
 		return err == nil
@@ -291,7 +323,7 @@ func (r *report) keepEarlierScripts(dir string) error {
 }
 
 // sqlLine matches a line of a script that is no comment, or one with a statement for the user to decide on.
-var sqlLine = regexp.MustCompile(`(?m)^[^-\n]|;$|^-- Restart`)
+var sqlLine = regexp.MustCompile(`(?m)^([^-\n].*|.*;$|-- Restart.*)`)
 
 const pageFile = "tune.html"
 

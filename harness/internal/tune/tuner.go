@@ -25,6 +25,8 @@ type tuner struct {
 	// source is the user's database, and schema its catalog.
 	source *dbcopy.Source
 	schema *diagnosis.Schema
+	// applier knows what has become of indexes on the user's server.
+	applier *applier
 }
 
 // The shares of the budget by which the steps must have ended. Time that one leaves goes to the next.
@@ -34,7 +36,7 @@ const (
 )
 
 // tune copies the database, searches, and removes the copy.
-func tune(ctx context.Context, c *cli.Console, o *options, j *journal) (_ *report, err error) {
+func tune(ctx context.Context, c *cli.Console, o *options, j *journal, a *applier) (_ *report, err error) {
 	source, err := dbcopy.Inspect(ctx, o.address, "phantom tune")
 	if err != nil {
 		return nil, err
@@ -47,6 +49,7 @@ func tune(ctx context.Context, c *cli.Console, o *options, j *journal) (_ *repor
 		if recorded, err = statmix.Read(ctx, source.Config, source.Database); err != nil {
 			return nil, err
 		}
+		recorded = a.sinceLastRound(recorded)
 	}
 	r := &report{Server: source.Version, IsLog: o.trials.IsLog(), Findings: []finding{}}
 	progress := cli.StartProgress(c, "copying the database")
@@ -63,7 +66,7 @@ func tune(ctx context.Context, c *cli.Console, o *options, j *journal) (_ *repor
 	if j.requireSource(fmt.Sprint(source.Indexes, copied.knobs)) {
 		c.Remark("tune", "resuming after %s", cli.Clock(j.earlier))
 	}
-	t := &tuner{lab: &lab{copy: copied, trials: o.trials, journal: j}, report: r, source: source}
+	t := &tuner{lab: &lab{copy: copied, trials: o.trials, journal: j}, report: r, source: source, applier: a}
 	if o.trials.NeedsWorkload() {
 		if err := t.makeWorkload(ctx, c, recorded, o.dir); err != nil {
 			return nil, err
@@ -91,7 +94,7 @@ func (t *tuner) makeWorkload(ctx context.Context, c *cli.Console, recorded []sta
 		return err
 	}
 	path := filepath.Join(dir, statmix.File)
-	if err := mix.Save(path); err != nil {
+	if err := t.applier.saveWorkload(mix, path); err != nil {
 		return err
 	}
 	t.report.Coverage = mix.Share

@@ -42,6 +42,18 @@ func (x Index) HasExpression() bool {
 	return slices.ContainsFunc(x.Keys, func(key string) bool { return strings.HasPrefix(key, "(") })
 }
 
+// operatorClass matches that of a key without its direction.
+var operatorClass = regexp.MustCompile(` [\w.]+_ops$`)
+
+// Values returns the SQL of the values that an entry stores.
+func (x Index) Values() (list []string) {
+	for _, key := range x.Keys {
+		expression, _ := cutDirection(key)
+		list = append(list, operatorClass.ReplaceAllString(expression, ""))
+	}
+	return append(list, x.Include...)
+}
+
 // spelling matches what differs between a plan and the definition of an index for the same expression.
 var spelling = regexp.MustCompile(`[()\s]|::text|\S+\.(g\w+_ops)$`)
 
