@@ -20,7 +20,7 @@ func scaleOutUnits(row *results.Row) []string {
 }
 
 // circumstanceUnits are units of validate that describe the machine or repeat another unit. A slower server "improves" some of them.
-var circumstanceUnits = []string{"cpu-busy", "clients-busy", "cpu-quota", "cpu-throttled", benchtext.NotDurableUnit, "memory-limit-B", "load-max", "p99-all-ns"}
+var circumstanceUnits = []string{"cpu-busy", "cpu-quota", "cpu-throttled", benchtext.NotDurableUnit, "load-max", "p99-all-ns"}
 
 // validateUnits returns the units to follow for a case that validate has measured on processes.
 func validateUnits(row *results.Row) []string {
