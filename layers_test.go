@@ -35,7 +35,7 @@ var benchPackages = []string{
 var harnessTiers = [][]string{
 	{"base"},
 	{"stats", "finding", "agent"},
-	{"slo", "paired", "page"},
+	{"slo", "paired", "page", "accounting"},
 	{"gobench", "sqlload", "node"},
 	{"testbed", "simulation"},
 	{"dbcopy"},
@@ -54,9 +54,12 @@ func harnessTier(dir string) (group string, tier int) {
 	return group, slices.IndexFunc(harnessTiers, func(tier []string) bool { return slices.Contains(tier, group) })
 }
 
+// accountPackage divides time among states. It imports only the standard library, and any package may import it.
+const accountPackage = "consensus/account"
+
 // consensusPackages orders the packages of the lowest layer: each may only import those before it. In
 // cluster and txn, the root package is the facade, and imports its subpackages.
-var consensusPackages = []string{"consensus/internal/atomicptr", "consensus/internal/sockets", "consensus/internal/stacks", "consensus/folder", "consensus/codec", "consensus/raftlog", "consensus/transport", "consensus", "consensus/stream", "consensus/kv", "consensus/internal/unittests"}
+var consensusPackages = []string{accountPackage, "consensus/internal/atomicptr", "consensus/internal/sockets", "consensus/internal/stacks", "consensus/folder", "consensus/codec", "consensus/raftlog", "consensus/transport", "consensus", "consensus/stream", "consensus/kv", "consensus/internal/unittests"}
 
 // txnParts orders the parts of package txn, which is their client: each may only import those before it. No other package may import the
 // internal ones. docs/internals/transactions.md describes them.
@@ -148,7 +151,7 @@ const (
 // of the module.
 func forbidden(from, to string, r role) string {
 	lower, upper := mustLayerOf(to), mustLayerOf(from)
-	if r == outerTest || from == to {
+	if r == outerTest || from == to || to == accountPackage {
 		return ""
 	}
 	fromGroup, fromTier := harnessTier(from)

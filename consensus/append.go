@@ -2,9 +2,12 @@ package consensus
 
 import (
 	"fmt"
+	"time"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/phantomdb/phantomdb/consensus/transport"
 )
 
 // A logWrite is a write to the log in progress and the messages to send when it is durable.
@@ -14,11 +17,20 @@ type logWrite struct {
 	term       uint64 // term of the leader that proposed ownBatches
 	ownBatches int
 	err        error
+
+	// For the accounts of proposals. first and last are the indexes of a leader's entries, and the others are only set if isTimed.
+	isTimed                    bool
+	first, last                uint64
+	arrival                    transport.Arrival
+	writeTimeBefore, writeTime time.Duration // of the disk
+	report                     [3]uint64
 }
 
 // Written implements raftlog.Completion. It posts the result of the write to the replica's worker, which runs logWritten.
 func (d *logWrite) Written(err error) {
-	d.err = err
+	if d.err = err; d.isTimed {
+		d.writeTime = d.r.host.log.Disk().WriteTime(0) // no write runs now
+	}
 	d.r.worker.post(input{kind: inputLogWritten, h: d.r.host, r: d.r, msg: d})
 }
 
@@ -44,7 +56,9 @@ func (r *replica) appendLog(m *pb.Message) {
 		r.log.Append(hs, m.GetEntries(), nil)
 		return
 	}
-	r.log.Append(hs, m.GetEntries(), &logWrite{r: r, responses: m.GetResponses(), term: r.term, ownBatches: own})
+	w := &logWrite{r: r, responses: m.GetResponses(), term: r.term, ownBatches: own}
+	r.timeWrite(w, m.GetEntries())
+	r.log.Append(hs, m.GetEntries(), w)
 }
 
 // logWritten runs on the worker when a log write has completed, and sends the write's responses. A
@@ -59,6 +73,11 @@ func (r *replica) logWritten(d *logWrite) {
 		if d.ownBatches > 0 {
 			r.noteStable()
 		}
+	}
+	if d.isTimed && d.ownBatches > 0 {
+		r.noteWritten(d)
+	} else if d.isTimed {
+		d.reportWrite()
 	}
 	r.sendResponses(d.responses)
 }

@@ -170,10 +170,12 @@ func (t *applyTask) run(a *applyBatch) {
 	if t.err = a.apply(r.sm, b); t.err != nil {
 		return
 	}
-	r.host.latency.recordApply(r.host.opts.Clock.Mono() - began)
+	took := r.host.opts.Clock.Mono() - began
+	r.host.latency.recordApply(took)
 	r.machineApplied.Store(last.GetIndex())
 	for _, own := range t.ownBatches {
 		if own != nil && own.count > 0 {
+			own.times.apply = took
 			r.finishBatch(own, nil)
 		}
 	}

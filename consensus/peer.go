@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 )
@@ -72,6 +73,7 @@ type peer struct {
 	referencesUs bool          // guarded by mu; its latest heartbeat referenced this node
 	probe        linkProbe     // guarded by mu
 	latency      peerLatency   // guarded by mu
+	link         account.Link
 }
 
 // support is what another node gives this one: while that node is in epoch and its support in

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
@@ -55,6 +56,10 @@ func (h *Host) propose(ctx context.Context, g GroupID, kind byte, c Command) (Re
 	if rarely("reject a proposal") {
 		return Result{}, r.overloadError("bytes", 0, 0)
 	}
+	if c.Meter == nil {
+		c.Meter = account.Of(ctx)
+	}
+	wait := c.Meter.Begin()
 	b, pos, err := r.enqueue(kind, &c)
 	if err != nil {
 		return Result{}, err
@@ -62,7 +67,15 @@ func (h *Host) propose(ctx context.Context, g GroupID, kind byte, c Command) (Re
 	if c.Placed != nil {
 		c.Placed()
 	}
-	return b.wait(ctx, g, pos, c.Quit)
+	result, err := b.wait(ctx, g, pos, c.Quit)
+	switch {
+	case c.Meter == nil:
+	case err == nil:
+		b.times.endWait(wait, h.opts.Node)
+	default: // the group has no quorum, or has changed its leader
+		wait.End(account.OtherNodes)
+	}
+	return result, err
 }
 
 // wait returns the outcome of the command at pos, or a *PendingError if ctx or quit ends first.
@@ -129,6 +142,9 @@ func (r *replica) enqueue(kind byte, c *Command) (*batch, int, error) {
 	}
 	pos := b.add(kind, c)
 	b.bytes += size
+	if c.Meter != nil {
+		b.times.isMetered = true
+	}
 	if b.standalone {
 		r.standalone.Add(1)
 	}

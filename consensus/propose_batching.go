@@ -32,6 +32,7 @@ func (r *replica) proposeNext() bool {
 	}
 	r.resumeTicking()
 	r.idleTicks = 0
+	r.noteProposed(b)
 	if err := r.rn.Propose(b.seal()); err != nil {
 		r.finishBatch(b, rejected(r.group, fmt.Errorf("raft: %w", err)))
 		return true

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 
 	"go.etcd.io/raft/v3"
+
+	"github.com/phantomdb/phantomdb/consensus/account"
 )
 
 // A readRound is a group of reads that share one confirmation of leadership.
@@ -59,6 +61,7 @@ func (h *Host) ReadIndex(ctx context.Context, g GroupID) error {
 	if wake {
 		r.worker.post(input{kind: inputPropose, h: h, r: r})
 	}
+	defer account.Begin(ctx).End(account.OtherNodes)
 	select {
 	case <-round.done:
 		return round.err

@@ -70,6 +70,7 @@ type replica struct {
 	completedPass   uint64   // the last pass in which a proposed batch was applied
 	deferredCommits deferredCommits
 	quorum          quorumDistance
+	times           replicationTimes
 	busyFollowers   busyFollowers
 	batchDelay      batchDelay
 	leaderReady     bool   // an entry of the present term has been applied

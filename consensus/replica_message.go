@@ -97,6 +97,9 @@ func (r *replica) step(in *input) {
 		r.forgetUnsupportedLeader(r.now())
 	case pb.MsgApp, pb.MsgHeartbeat:
 		r.leaderSilentTicks = 0
+		if r.times.appended.At == 0 && len(m.GetEntries()) > 0 {
+			r.times.appended = in.arrival
+		}
 	case pb.MsgReadIndex:
 		if !r.acceptsForwardedRead() {
 			return
@@ -107,6 +110,7 @@ func (r *replica) step(in *input) {
 			return
 		}
 		r.noteAppendResponse(m)
+		r.noteAcknowledged(m, NodeID(in.n), in.arrival)
 	case pb.MsgTimeoutNow:
 		if r.replaying() {
 			return // it could not lead before the replay ends; the transfer fails

@@ -39,9 +39,12 @@ type Disk struct {
 
 	buffered  atomic.Int64  // bytes appended and not yet written
 	flushStep atomic.Uint64 // progress of flushes, odd during one; changed by the holder of flushLock
-	spareNum  atomic.Uint32
-	stats     counters
-	failure   atomicptr.Pointer[failure]
+	// writeClock is twice the result of WriteTime. During a write it is odd, and lacks the present instant.
+	writeClock atomic.Int64
+	isTimed    atomic.Bool // WriteTime has been called
+	spareNum   atomic.Uint32
+	stats      counters
+	failure    atomicptr.Pointer[failure]
 
 	// Owned by the holder of flushLock.
 	unsynced       bool // data was written since the last sync

@@ -3,6 +3,8 @@ package raftlog
 import (
 	"fmt"
 	"time"
+
+	"github.com/phantomdb/phantomdb/consensus/account"
 )
 
 // keepBufferBytes bounds the memory that a buffer keeps between flushes.
@@ -64,7 +66,7 @@ func (d *Disk) flush(force bool) {
 
 	err := d.Err()
 	if err == nil {
-		err = d.writeBuffer(b.writes, b.sync || force)
+		err = d.writeBufferTimed(b.writes, b.sync || force)
 		if err != nil {
 			err = d.fail(err)
 		}
@@ -126,6 +128,26 @@ func (d *Disk) recycleBuffer(b buffer) {
 		d.spareBuf = largest
 	}
 	d.mu.Unlock()
+}
+
+// writeBufferTimed is writeBuffer, and counts for WriteTime if it syncs.
+func (d *Disk) writeBufferTimed(writes []segmentWrite, sync bool) error {
+	if !sync || !d.isTimed.Load() {
+		return d.writeBuffer(writes, sync)
+	}
+	d.writeClock.Add(-int64(account.Now())<<1 + 1)
+	defer func() { d.writeClock.Add(int64(account.Now())<<1 - 1) }()
+	return d.writeBuffer(writes, sync)
+}
+
+// WriteTime returns for how long the Disk has been writing and syncing at an instant that has just passed. The difference of two results
+// is the part of a wait that the device explains. The time counts from the first call.
+func (d *Disk) WriteTime(now account.Instant) time.Duration {
+	if !d.isTimed.Load() {
+		d.isTimed.Store(true)
+	}
+	clock := d.writeClock.Load()
+	return time.Duration(clock>>1) + time.Duration(clock&1)*now
 }
 
 // writeBuffer writes the buffer to its segments, and syncs them if sync is set.

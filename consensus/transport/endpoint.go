@@ -124,6 +124,18 @@ func (e *endpoint) receive(from NodeID, c Class, bytes int, m []Message) {
 	}
 }
 
+// receiveAt is receive for a frame whose arrival may be known.
+func (e *endpoint) receiveAt(from NodeID, c Class, bytes int, m []Message, a Arrival) {
+	if r := atomicptr.Load(&e.receiver); r != nil && a.At != 0 {
+		if timed, ok := (*r).(ArrivalReceiver); ok {
+			e.in[c].count(len(m), bytes)
+			timed.ReceiveAt(from, m, a)
+			return
+		}
+	}
+	e.receive(from, c, bytes, m)
+}
+
 // reportUnreachable tells the receiver, if any, that messages to a node were dropped.
 func (e *endpoint) reportUnreachable(to NodeID) {
 	if r := atomicptr.Load(&e.receiver); r != nil {

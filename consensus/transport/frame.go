@@ -40,6 +40,7 @@ const (
 	frameOpen
 	frameChunk
 	frameEnd
+	frameMeteredRequest // a request whose response has the account of its handler; from format 6 on
 	// frameRetained is set if decoded values alias the frame, whose memory must then not be reused.
 	frameRetained = 0x80
 )
@@ -80,16 +81,21 @@ type frame struct {
 
 // A frameReader reads frames from one connection.
 type frameReader struct {
-	r       *bufio.Reader
-	limit   int    // maximum of length, in bytes
-	scratch []byte // memory for bodies that are not retained
+	r        *bufio.Reader
+	limit    int            // maximum of length, in bytes
+	scratch  []byte         // memory for bodies that are not retained
+	arrivals *arrivalReader // nil if the connection has no timestamps
 }
 
 // readBufferBytes is the size of a connection's read buffer. Longer bodies are read directly.
 const readBufferBytes = 64 << 10
 
 func newFrameReader(r io.Reader, limit int) *frameReader {
-	return &frameReader{r: bufio.NewReaderSize(r, readBufferBytes), limit: limit}
+	arrivals := newArrivalReader(r)
+	if arrivals != nil {
+		r = arrivals
+	}
+	return &frameReader{r: bufio.NewReaderSize(r, readBufferBytes), limit: limit, arrivals: arrivals}
 }
 
 // readFrame reads a frame and checks its length, checksum, version and class. It returns io.EOF if the connection ended

@@ -3,6 +3,8 @@ package transport
 import (
 	"context"
 	"sync"
+
+	"github.com/phantomdb/phantomdb/consensus/account"
 )
 
 // A handlerContext is the context of a running handler. It ends with the caller's context, with
@@ -11,6 +13,7 @@ import (
 type handlerContext struct {
 	context.Context //nolint:containedctx // the caller's; it lives for one call
 	nodes           [2]context.Context
+	meter           *account.Meter // replaces the caller's; may be nil
 
 	mu     sync.Mutex
 	merged context.Context    //nolint:containedctx // likewise; set by the first Done; guarded by mu
@@ -44,6 +47,9 @@ func (c *handlerContext) Done() <-chan struct{} {
 // Value implements context.Context. A context derived from this one asks for the context that
 // cancels it, which is merged.
 func (c *handlerContext) Value(key any) any {
+	if key == (account.Key{}) {
+		return c.meter
+	}
 	c.mu.Lock()
 	merged := c.merged
 	c.mu.Unlock()

@@ -12,6 +12,8 @@ import (
 
 // A Sim is a node on a simulated Network. It implements Transport.
 type Sim struct {
+	meters sync.Pool // of *account.Meter, for its handlers
+
 	endpoint
 	net    *Network
 	ctx    context.Context // ends when the node is closed

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
@@ -19,7 +20,7 @@ func (s *Sim) Call(ctx context.Context, to NodeID, svc string, req []byte) ([]by
 		return nil, callError(to, svc, err)
 	}
 	if to == s.id {
-		return s.serve(ctx, s, svc, req)
+		return s.serve(ctx, account.Of(ctx), s, svc, req)
 	}
 	r := s.route(to)
 	dest := atomicptr.Load(&r.out.dest)
@@ -35,7 +36,7 @@ func (s *Sim) Call(ctx context.Context, to NodeID, svc string, req []byte) ([]by
 	calls := atomicptr.Load(r.callEpoch).ctx
 	s.countCall(dest, requestBytes(svc, req))
 	dest.observeStamp(s.stamp())
-	response, err := dest.serve(ctx, s, svc, req)
+	response, err := dest.serve(ctx, account.Of(ctx), s, svc, req)
 	if errors.Is(err, ErrUnreachable) {
 		return nil, err
 	}
@@ -65,8 +66,8 @@ func (s *Sim) countCall(dest *Sim, bytes int) {
 }
 
 // serve runs the handler of s for a call by the node from. An error of the handler becomes a
-// *RemoteError.
-func (s *Sim) serve(ctx context.Context, from *Sim, svc string, req []byte) ([]byte, error) {
+// *RemoteError. The caller's meter, which may be nil, gets the parts of the handler's time.
+func (s *Sim) serve(ctx context.Context, caller *account.Meter, from *Sim, svc string, req []byte) ([]byte, error) {
 	if !s.tryEnter() {
 		return nil, fmt.Errorf("%w: node %d is down", ErrUnreachable, s.id)
 	}
@@ -77,7 +78,19 @@ func (s *Sim) serve(ctx context.Context, from *Sim, svc string, req []byte) ([]b
 	}
 	handlerCtx := handlerContext{Context: ctx, nodes: [2]context.Context{s.ctx, from.ctx}}
 	defer handlerCtx.cancel()
+	wait := caller.Begin()
+	if caller != nil {
+		if handlerCtx.meter, _ = s.meters.Get().(*account.Meter); handlerCtx.meter == nil {
+			handlerCtx.meter = newHandlerMeter(context.Background(), s.id) //nolint:contextcheck // only handlerCtx hands it out
+		}
+		handlerCtx.meter.Start()
+	}
 	response, err := h(&handlerCtx, from.id, req)
+	if began, isMetered := wait.Began(); isMetered {
+		now := account.Now()
+		wait.EndDivided(now, handlerCtx.meter.Stop(now-began, make(account.Parts, 0, 8)), account.OtherNodes, uint64(s.id))
+		s.meters.Put(handlerCtx.meter)
+	}
 	if err != nil {
 		return nil, &RemoteError{Node: s.id, Service: svc, Message: err.Error()}
 	}
@@ -90,6 +103,9 @@ func (s *Sim) serve(ctx context.Context, from *Sim, svc string, req []byte) ([]b
 type callResult struct {
 	data []byte
 	err  error
+
+	isMetered bool // data begins with the handler's account
+	arrival   Arrival
 }
 
 // callOverLink performs a call over links with delays or faults. It uses a goroutine: a request in
@@ -98,10 +114,11 @@ func (s *Sim) callOverLink(ctx context.Context, r route, dest *Sim, svc string, 
 	if !s.tryEnter() {
 		return nil, fmt.Errorf("%w: node %d", ErrClosed, s.id)
 	}
+	defer account.Begin(ctx).EndAt(account.OtherNodes, uint64(dest.id))
 	done, epoch := make(chan callResult, 1), atomicptr.Load(r.callEpoch).ctx
 	s.wg.Go(func() {
 		data, err := s.roundTrip(ctx, epoch, r, dest, svc, req)
-		done <- callResult{data, err}
+		done <- callResult{data: data, err: err}
 	})
 	s.exit()
 	select {
@@ -156,7 +173,7 @@ func (s *Sim) serveRemote(ctx, epoch context.Context, r route, dest *Sim, svc st
 		sleepContext(remoteCtx, delay)
 		cancel()
 	})()
-	return dest.serve(remoteCtx, s, svc, req)
+	return dest.serve(remoteCtx, account.Of(ctx), s, svc, req)
 }
 
 // sleepContext waits for d or until ctx ends. It returns true if it waited for d.

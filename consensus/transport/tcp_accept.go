@@ -188,7 +188,7 @@ func (t *TCP) serveMessages(c net.Conn, from NodeID) error {
 			return nil
 		}
 		t.observeStamp(f.stamp)
-		t.receive(from, f.class, f.bytes, m)
+		t.receiveAt(from, f.class, f.bytes, m, frames.arrivals.arrivalOf(&f))
 		clear(m)
 		batch = m
 	}

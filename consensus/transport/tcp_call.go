@@ -5,9 +5,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"sync"
 	"time"
+
+	"github.com/phantomdb/phantomdb/consensus/account"
+	"github.com/phantomdb/phantomdb/consensus/codec"
 )
 
 // Frames of calls:
@@ -15,17 +19,23 @@ import (
 //	request   id | timeout in ns, 0: none | length of name u8, name | request
 //	response  id | status u8 | response or text of the error
 //	cancel    id
+//
+// The response to a metered request has the status statusMetered if its handler succeeds. Its data then follows the slack of the request's
+// backlog, the backlog, the handler's time, all in microseconds, and the parts of that time.
 const (
 	statusOK = iota
 	statusError
 	statusNoService
 	statusBusy
+	statusMetered
 	numStatuses
 )
 
 const (
 	// callEnvelope bounds the size of a call's frame besides its data.
 	callEnvelope = headerBytes + 2*binary.MaxVarintLen64 + 1 + maxServiceBytes
+	// accountBytes bounds the account in a response.
+	accountBytes = 3*binary.MaxVarintLen64 + account.MaxEncodedBytes
 	// maxErrorBytes bounds the text of a transferred error.
 	maxErrorBytes = 4 << 10
 	// directWriteBytes is the amount of unanswered requests up to which a caller writes its request
@@ -49,11 +59,16 @@ func (t *TCP) Call(ctx context.Context, to NodeID, svc string, req []byte) ([]by
 	if to == t.id {
 		return t.callSelf(ctx, svc, req)
 	}
-	s, err := t.peer(to).calls.session(ctx)
+	meter := account.Of(ctx)
+	wait := meter.Begin()
+	calls := t.peer(to).calls
+	s, err := calls.session(ctx)
 	if err != nil {
+		wait.EndAt(account.OtherNodes, uint64(to))
 		return nil, callError(to, svc, err)
 	}
-	data, err := s.call(ctx, svc, req)
+	result := s.call(ctx, svc, req, meter.FollowsCalls())
+	data, err := calls.endWait(wait, result)
 	if err != nil {
 		var remote *RemoteError
 		if errors.As(err, &remote) {
@@ -61,6 +76,27 @@ func (t *TCP) Call(ctx context.Context, to NodeID, svc string, req []byte) ([]by
 		}
 		return nil, callError(to, svc, err)
 	}
+	return data, nil
+}
+
+// endWait ends the wait for a call, and returns its response. The time that the response does not explain is the network's.
+func (c *callClient) endWait(wait account.Wait, r callResult) ([]byte, error) {
+	if !r.isMetered {
+		wait.EndAt(account.OtherNodes, uint64(c.to))
+		return r.data, r.err
+	}
+	d := codec.Read(r.data)
+	micros := func() time.Duration { return time.Duration(min(d.Uvarint(), math.MaxInt64/4000)) * time.Microsecond }
+	there, handled := account.Backlog{Slack: micros(), Least: micros()}, micros()
+	parts, data, ok := make(account.Parts, 0, 8).Decode(d.Rest)
+	if d.Bad || !ok {
+		return nil, fmt.Errorf("%w: node %d: the account in a response is malformed", ErrBroken, c.to)
+	}
+	now := account.Now()
+	began, _ := wait.Began()
+	waitedHere, waitedThere := c.link.Divide(now-began-handled, r.arrival.Backlog(now), there)
+	parts = parts.Add(account.CPUWait, uint64(c.t.id), waitedHere).Add(account.CPUWait, uint64(c.to), waitedThere)
+	wait.EndDivided(now, parts, account.OtherNodes, uint64(c.to))
 	return data, nil
 }
 
@@ -86,8 +122,9 @@ func (t *TCP) callSelf(ctx context.Context, svc string, req []byte) ([]byte, err
 
 // A callClient manages the connection for calls to one node.
 type callClient struct {
-	t  *TCP
-	to NodeID
+	t    *TCP
+	to   NodeID
+	link account.Link
 
 	mu         sync.Mutex
 	current    *callSession
@@ -229,17 +266,17 @@ func (s *callSession) alive() bool {
 
 // call sends a request and waits for its response. Errors before the request is sent wrap
 // ErrUnreachable or ErrBusy. If ctx ends first, it tells the peer to cancel the call.
-func (s *callSession) call(ctx context.Context, svc string, req []byte) ([]byte, error) {
+func (s *callSession) call(ctx context.Context, svc string, req []byte, isMetered bool) callResult {
 	done := s.idleResults.Get().(chan callResult) //nolint:forcetypeassert // the pool has no others
 	bytes := len(req) + callEnvelope
 	s.mu.Lock()
 	if s.err != nil {
 		s.mu.Unlock()
-		return nil, fmt.Errorf("%w: node %d: request not sent: connection lost", ErrUnreachable, s.to)
+		return callResult{err: fmt.Errorf("%w: node %d: request not sent: connection lost", ErrUnreachable, s.to)}
 	}
 	if n := len(s.pending); n >= s.t.opts.MaxCalls {
 		s.mu.Unlock()
-		return nil, fmt.Errorf("%w: node %d has %d unanswered calls, the maximum is %d (TCPOptions.MaxCalls)", ErrBusy, s.to, n, s.t.opts.MaxCalls)
+		return callResult{err: fmt.Errorf("%w: node %d has %d unanswered calls, the maximum is %d (TCPOptions.MaxCalls)", ErrBusy, s.to, n, s.t.opts.MaxCalls)}
 	}
 	s.lastID++
 	id := s.lastID
@@ -256,21 +293,25 @@ func (s *callSession) call(ctx context.Context, svc string, req []byte) ([]byte,
 	head = binary.AppendUvarint(head, id)
 	head = binary.AppendUvarint(head, uint64(timeout))
 	head = append(append(head, byte(len(svc))), svc...)
-	err := s.writer.writeFrame(frame{class: Calls, kind: frameRequest, stamp: s.t.stamp()}, head, req, eager)
+	f := frame{class: Calls, kind: frameRequest, stamp: s.t.stamp()}
+	if isMetered {
+		f.kind = frameMeteredRequest
+	}
+	err := s.writer.writeFrame(f, head, req, eager)
 	if err != nil {
 		s.removePending(id)
 		if errors.Is(err, ErrBusy) {
-			return nil, err
+			return callResult{err: err}
 		}
-		return nil, fmt.Errorf("%w: node %d: request not sent: %s", ErrUnreachable, s.to, err.Error())
+		return callResult{err: fmt.Errorf("%w: node %d: request not sent: %s", ErrUnreachable, s.to, err.Error())}
 	}
 	select {
 	case a := <-done:
 		s.idleResults.Put(done)
-		return a.data, a.err
+		return a
 	case <-ctx.Done():
 		s.cancel(id)
-		return nil, ctx.Err()
+		return callResult{err: ctx.Err()}
 	}
 }
 
@@ -342,7 +383,9 @@ func (s *callSession) readResponses() error {
 			return fmt.Errorf("transport: %w: response to unknown request %d", errFormat, id)
 		}
 		if w.response != nil {
-			w.response <- s.decodeResponse(w, f.body[n], f.body[n+1:])
+			result := s.decodeResponse(w, f.body[n], f.body[n+1:])
+			result.arrival = frames.arrivals.arrivalOf(&f)
+			w.response <- result
 		}
 		if !f.retained {
 			frames.retainBody()
@@ -360,5 +403,5 @@ func (s *callSession) decodeResponse(w pendingCall, status byte, data []byte) ca
 	case statusBusy:
 		return callResult{err: ErrBusy}
 	}
-	return callResult{data: data}
+	return callResult{data: data, isMetered: status == statusMetered}
 }

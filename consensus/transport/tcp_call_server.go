@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/consensus/codec"
 )
 
@@ -18,6 +19,7 @@ type callServer struct {
 	from     NodeID
 	writer   *writeCombiner
 	handlers sync.WaitGroup
+	meters   sync.Pool // of *account.Meter, in the connection's context
 
 	mu      sync.Mutex
 	running map[uint64]context.CancelFunc
@@ -30,6 +32,9 @@ type request struct {
 	timeout time.Duration
 	svc     []byte
 	data    []byte
+
+	isMetered bool
+	arrival   Arrival
 }
 
 // parseRequest decodes a call's id, timeout, service and data from the body of a frame. The last two alias body.
@@ -39,7 +44,7 @@ func parseRequest(body []byte) (request, error) {
 	if r.Bad || timeout < 0 || len(r.Rest) < length {
 		return request{}, fmt.Errorf("transport: %w: request of %d bytes is truncated", errFormat, len(body))
 	}
-	return request{id, timeout, r.Rest[:length], slices.Clip(r.Rest[length:])}, nil
+	return request{id: id, timeout: timeout, svc: r.Rest[:length], data: slices.Clip(r.Rest[length:])}, nil
 }
 
 // serveCalls serves requests until the connection ends. Then it closes the connection, cancels the running handlers and
@@ -48,6 +53,7 @@ func (t *TCP) serveCalls(c net.Conn, from NodeID) error {
 	connDone := make(chan struct{})
 	s := &callServer{t: t, from: from, writer: newWriteCombiner(c, t, connDone), running: make(map[uint64]context.CancelFunc)}
 	connCtx, cancel := context.WithCancel(t.ctx)
+	s.meters.New = func() any { return newHandlerMeter(connCtx, t.id) }
 	s.handlers.Go(s.writer.run)
 	err := s.serve(connCtx, c)
 	c.Close()
@@ -66,11 +72,12 @@ func (s *callServer) serve(connCtx context.Context, c net.Conn) error {
 			return err
 		}
 		switch f.kind {
-		case frameRequest:
+		case frameRequest, frameMeteredRequest:
 			r, err := parseRequest(f.body)
 			if err != nil {
 				return err
 			}
+			r.isMetered, r.arrival = f.kind == frameMeteredRequest, frames.arrivals.arrivalOf(&f)
 			if !f.retained {
 				frames.retainBody()
 			}
@@ -101,7 +108,13 @@ func (s *callServer) startHandler(connCtx context.Context, r request) error {
 		s.sendResponse(r.id, statusNoService, nil)
 		return nil
 	}
-	ctx, cancel := withOptionalTimeout(connCtx, r.timeout)
+	var meter *account.Meter
+	parent := connCtx
+	if r.isMetered {
+		meter = s.meters.Get().(*account.Meter) //nolint:forcetypeassert // the pool has no others
+		parent = meter.Context()
+	}
+	ctx, cancel := withOptionalTimeout(parent, r.timeout)
 	s.mu.Lock()
 	_, twice := s.running[r.id]
 	full := len(s.running) >= s.t.opts.MaxCalls || len(s.running) > 0 && s.bytes+int64(len(r.data)) > s.t.opts.MaxCallBytes
@@ -120,37 +133,69 @@ func (s *callServer) startHandler(connCtx context.Context, r request) error {
 		return nil
 	}
 	s.handlers.Add(1)
+	id, body, arrival, handlerMeter := r.id, r.data, r.arrival, meter // captured by value, so that the closure is the only allocation
 	s.t.handlerStacks.Go(func() {
 		defer s.handlers.Done()
 		defer cancel()
-		data, err := h(ctx, s.from, r.data)
+		var began account.Instant
+		if handlerMeter != nil {
+			began = account.Now()
+			handlerMeter.Start()
+		}
+		data, err := h(ctx, s.from, body)
 		s.mu.Lock()
-		delete(s.running, r.id)
-		s.bytes -= int64(len(r.data))
+		delete(s.running, id)
+		s.bytes -= int64(len(body))
 		s.mu.Unlock()
-		s.reply(r, data, err)
+		if handlerMeter != nil && err == nil && len(data)+callEnvelope+accountBytes <= s.t.opts.MaxFrameBytes {
+			s.replyWithAccount(id, data, handlerMeter, began, arrival)
+		} else {
+			s.reply(id, data, err)
+		}
 	})
 	return nil
 }
 
+// newHandlerMeter returns a meter for the handlers of metered requests. Their callers know that all nodes understand these.
+func newHandlerMeter(ctx context.Context, node NodeID) *account.Meter {
+	m := account.NewMeter(ctx, uint64(node))
+	m.FollowCalls()
+	return m
+}
+
+// replyWithAccount sends the data of a handler that began at an instant, with the parts of its time.
+func (s *callServer) replyWithAccount(id uint64, data []byte, meter *account.Meter, began account.Instant, arrival Arrival) {
+	handled, backlog := account.Now()-began, arrival.Backlog(began)
+	parts := meter.Stop(handled, make(account.Parts, 0, 8))
+	s.meters.Put(meter)
+	head := append(binary.AppendUvarint(make([]byte, 0, 96), id), statusMetered)
+	for _, d := range [...]time.Duration{backlog.Slack, backlog.Least, handled} {
+		head = binary.AppendUvarint(head, uint64(d.Microseconds()))
+	}
+	s.writeResponse(parts.Append(head), data)
+}
+
 // reply sends the result of a handler: its data, or the text of its error. Data that exceeds a
 // frame becomes an error.
-func (s *callServer) reply(r request, data []byte, err error) {
+func (s *callServer) reply(id uint64, data []byte, err error) {
 	if err == nil && len(data)+callEnvelope > s.t.opts.MaxFrameBytes {
 		err = fmt.Errorf("response of %d bytes exceeds the maximum of %d", len(data), s.t.opts.MaxFrameBytes-callEnvelope)
 	}
 	if err != nil {
 		text := err.Error()
-		s.sendResponse(r.id, statusError, []byte(text[:min(len(text), maxErrorBytes)]))
+		s.sendResponse(id, statusError, []byte(text[:min(len(text), maxErrorBytes)]))
 		return
 	}
-	s.sendResponse(r.id, statusOK, data)
+	s.sendResponse(id, statusOK, data)
 }
 
 // sendResponse writes a response frame. If the peer does not read its responses, it closes the
 // connection.
 func (s *callServer) sendResponse(id uint64, status byte, data []byte) {
-	head := append(binary.AppendUvarint(make([]byte, 0, 16), id), status)
+	s.writeResponse(append(binary.AppendUvarint(make([]byte, 0, 16), id), status), data)
+}
+
+func (s *callServer) writeResponse(head, data []byte) {
 	if s.writer.writeFrame(frame{class: Calls, kind: frameResponse, stamp: s.t.stamp()}, head, data, true) != nil {
 		s.t.out[Calls].dropped.Add(1)
 		s.writer.conn.Close()

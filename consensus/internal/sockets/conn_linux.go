@@ -9,6 +9,8 @@ import (
 	"sync"
 	"syscall"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // Package net tells the scheduler about each read and write, although its sockets never block. In a process that was idle, that wakes the
@@ -20,6 +22,14 @@ type directConn struct {
 	*net.TCPConn
 	raw         syscall.RawConn
 	read, write transfer
+
+	// The arguments of recvmsg, guarded by read.mu.
+	header  syscall.Msghdr
+	vector  syscall.Iovec
+	control struct {
+		syscall.Cmsghdr
+		arrived syscall.Timespec // SO_TIMESTAMPNS: of the last data that was read
+	}
 }
 
 // A transfer is a Read or a Write in progress.
@@ -42,14 +52,26 @@ func Direct(c net.Conn) net.Conn {
 		return c
 	}
 	d := &directConn{TCPConn: tcp, raw: raw}
-	d.read.step, d.write.step = d.read.receive, d.write.send
+	d.read.step, d.write.step = d.receive, d.write.send
+	// After an error reads have no timestamps, which LastRead reports.
+	_ = raw.Control(func(fd uintptr) { _ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_TIMESTAMPNS, 1) })
 	return d
 }
 
-func (t *transfer) receive(fd uintptr) (done bool) {
-	n, _, errno := syscall.RawSyscall(syscall.SYS_READ, fd, uintptr(unsafe.Pointer(&t.data[0])), uintptr(len(t.data)))
-	t.n, t.errno = int(n), errno
+func (c *directConn) receive(fd uintptr) (done bool) {
+	t := &c.read
+	c.vector.Base, c.header.Iov, c.header.Iovlen, c.header.Control = &t.data[0], &c.vector, 1, (*byte)(unsafe.Pointer(&c.control))
+	c.vector.SetLen(len(t.data))
+	c.header.SetControllen(int(unsafe.Sizeof(c.control)))
+	c.control.arrived = syscall.Timespec{}
+	n, _, errno := unix.RawSyscall(unix.SYS_RECVMSG, fd, uintptr(unsafe.Pointer(&c.header)), 0)
+	c.vector.Base, t.n, t.errno = nil, int(n), errno
 	return errno != syscall.EAGAIN
+}
+
+// LastRead implements Stamped.
+func (c *directConn) LastRead() (arrivedNanos int64, bytes int) {
+	return c.control.arrived.Nano(), c.read.n
 }
 
 func (t *transfer) send(fd uintptr) (done bool) {

@@ -12,6 +12,13 @@ type Network interface {
 	Dial(ctx context.Context, addr string) (net.Conn, error)
 }
 
+// A Stamped is a connection that knows when its data has arrived.
+type Stamped interface {
+	// LastRead returns the size of the last Read, and when its last byte arrived, in nanoseconds since 1970. That is 0 if it is unknown. Only
+	// the goroutine that reads may call it.
+	LastRead() (arrivedNanos int64, bytes int)
+}
+
 // replacement is nil for the operating system's network.
 var replacement atomic.Pointer[Network]
 
