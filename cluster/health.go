@@ -25,8 +25,8 @@ type Health struct {
 // function, and must not block.
 func (n *Node) OnHealth(add func(*Health)) { atomicptr.Store(&n.addHealth, &add) }
 
-// health returns the Health of this node.
-func (n *Node) health() (h Health) {
+// Health returns the health of this node.
+func (n *Node) Health() (h Health) {
 	for _, other := range atomicptr.Load(&n.view.state).Nodes() {
 		if _, _, silent := n.host.Silence(other.ID); silent && other.Condition != meta.Dead {
 			h.Unreachable = append(h.Unreachable, other.ID)

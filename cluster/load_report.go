@@ -50,7 +50,7 @@ func (n *Node) loadReport(ctx context.Context) loadReport {
 	}
 	ctx, cancel := context.WithTimeout(ctx, servingTimeout)
 	defer cancel()
-	r := loadReport{Shards: make([]reportedLoad, 0, len(rates)), Health: n.health()}
+	r := loadReport{Shards: make([]reportedLoad, 0, len(rates)), Health: n.Health()}
 	var work sync.WaitGroup
 	for id, l := range rates {
 		l.Shard, l.Leads = id, n.host.Leader(consensus.GroupID(id)).Node == n.id.Node

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 )
 
@@ -27,6 +29,7 @@ func (n *Node) Call(ctx context.Context, service, key string, body []byte) ([]by
 // ErrSplit, and Parts returns how to divide the span.
 func (n *Node) CallSpan(ctx context.Context, service string, span meta.Span, body []byte) ([]byte, error) {
 	var last error
+	var asked consensus.NodeID // the node of the last attempt
 	waited, replaceAt := time.Duration(0), maxLeaselessWait
 	for i, delay := 0, time.Millisecond; ; i++ {
 		route, ok := n.Locate(span.Start)
@@ -42,6 +45,7 @@ func (n *Node) CallSpan(ctx context.Context, service string, span meta.Span, bod
 			}
 			to := n.chooseTarget(route, i)
 			r := n.callShardAt(ctx, to, service, route.Shard, span, body)
+			asked = to
 			switch last = r.err; r.outcome {
 			case outcomeAnswered:
 				n.routeCache.setLeader(route.Shard, to)
@@ -79,7 +83,9 @@ func (n *Node) CallSpan(ctx context.Context, service string, span meta.Span, bod
 			}
 		}
 		n.view.hurry()
+		pause := account.Begin(ctx)
 		sleep(ctx, delay)
+		pause.EndAt(account.OtherNodes, uint64(cmp.Or(asked, n.id.Node)))
 		waited += delay
 		// Back off with the time waited, since many waiting clients are a load too.
 		if delay = min(2*delay, max(20*time.Millisecond, waited/8)); ctx.Err() != nil || n.ctx.Err() != nil {

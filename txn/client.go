@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -339,6 +340,7 @@ func (t *Tx) runAndCommit(ctx context.Context, fn func(*Tx) error) error {
 
 // backoff sleeps for a random time before another try. The mean doubles with each try, up to 12.8 ms.
 func backoff(ctx context.Context, try int) {
+	defer account.Begin(ctx).End(account.Locks)
 	d := time.Duration(1<<min(try, 8)) * 50 * time.Microsecond
 	timer := time.NewTimer(d/2 + rand.N(d))
 	defer timer.Stop()

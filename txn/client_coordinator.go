@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
@@ -144,12 +145,8 @@ type partReply struct {
 // run drives the commit until the outcome is certain, and returns the commit timestamp. The remaining steps, such
 // as resolving the intents, continue in the background. run first waits for a slot among the node's maxUnresolvedCommits.
 func (c *committer) run(ctx context.Context) (hlc.Timestamp, error) {
-	select {
-	case c.t.c.shared.commits <- struct{}{}:
-	case <-ctx.Done():
-		return 0, fmt.Errorf("%w: %w", consensus.ErrRejected, context.Cause(ctx))
-	case <-c.p.Context().Done():
-		return 0, protocol.ErrClosed
+	if err := c.awaitSlot(ctx); err != nil {
+		return 0, err
 	}
 	c.t.finishing = true
 	ctx, c.cancelRequests = context.WithCancel(ctx)
@@ -179,6 +176,22 @@ func (c *committer) run(ctx context.Context) (hlc.Timestamp, error) {
 		return 0, &Refusal{Reason: protocol.AbortReasons[o.Reason]}
 	}
 	return 0, why
+}
+
+// awaitSlot takes a slot among the node's maxUnresolvedCommits.
+func (c *committer) awaitSlot(ctx context.Context) error {
+	slots := c.t.c.shared.commits
+	if len(slots) == cap(slots) {
+		defer account.Begin(ctx).End(account.Admission)
+	}
+	select {
+	case slots <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("%w: %w", consensus.ErrRejected, context.Cause(ctx))
+	case <-c.p.Context().Done():
+		return protocol.ErrClosed
+	}
 }
 
 // finish drives the coordinator until the intents are resolved, or no shard has answered for coordinatorIdleTimeout.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
@@ -110,7 +111,7 @@ func (c *Client) sendWork(ctx context.Context, ticket id.Txn, body []byte) ([]by
 		tasks.Sleep(ctx, rand.N(20*time.Millisecond))
 		return nil, consensus.ErrUnknown
 	}
-	call, abandon := context.WithCancel(context.Background())
+	call, abandon := context.WithCancel(account.Of(ctx).Background())
 	defer abandon()
 	defer context.AfterFunc(ctx, func() {
 		short, cancel := context.WithTimeout(call, cancelTimeout)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 )
@@ -82,6 +83,7 @@ func (c *Client) sharedBarriers(ctx context.Context, shards []shardAt, v protoco
 		sometimes("reads share a round of barriers")
 		meter := cluster.MeterOf(ctx)
 		meter.Add(meter.Cost(), cluster.Cost{RoundTrips: 1})
+		defer account.Begin(ctx).End(account.OtherNodes)
 		select {
 		case <-r.ended:
 			return r.barriers

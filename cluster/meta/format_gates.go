@@ -66,4 +66,5 @@ const (
 	FormatHeartbeatPauses   = 6 // in a large cluster a heartbeat announces a pause and names late peers, and a watch waits longer
 	FormatLeaseRelay        = 6 // a node renews its leases of the catalog through another one
 	FormatLogicalSizes      = 6 // a shard's replicated state has the bytes of its rows
+	FormatAccounts          = 6 // the response to a call says where its handler has spent the time, and nodes report their resources
 )

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/phantomdb/phantomdb/consensus/account"
 )
 
 // OracleOptions configures an Oracle. A zero field selects its default.
@@ -166,6 +168,7 @@ func (c *OracleClient) Timestamp(ctx context.Context) (Timestamp, error) {
 		go c.run()
 	}
 	c.mu.Unlock()
+	defer account.Begin(ctx).End(account.Clock)
 	select {
 	case <-t.done:
 		return t.at, t.err

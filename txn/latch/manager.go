@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"github.com/tidwall/btree"
+
+	"github.com/phantomdb/phantomdb/consensus/account"
 )
 
 // Options configures a Manager. A zero field selects its default.
@@ -91,6 +93,12 @@ func (m *Manager) Acquire(ctx context.Context, want []Want) (Guard, error) {
 	}
 	m.park(s)
 	m.mu.Unlock()
+	return m.await(ctx, s)
+}
+
+// await waits until a parked set has its latches.
+func (m *Manager) await(ctx context.Context, s *set) (Guard, error) {
+	defer account.Begin(ctx).End(account.Locks)
 	select {
 	case <-s.ready:
 		return m.resultAfterWait(s)
@@ -180,10 +188,12 @@ func (m *Manager) Wait(ctx context.Context, want []Want) error {
 	m.count++
 	m.drains[d] = struct{}{}
 	m.mu.Unlock()
+	wait := account.Begin(ctx)
 	select {
 	case <-d.ready:
 	case <-ctx.Done():
 	}
+	wait.End(account.Locks)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if _, waits := m.drains[d]; waits {

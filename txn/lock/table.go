@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/id"
 )
 
@@ -270,6 +271,7 @@ func validateRequest(who id.Key, mode Mode) error {
 // await waits until the queued request w is granted or fails. If ctx ends first, it removes w from the queue and
 // returns the cause.
 func (t *Table) await(ctx context.Context, w *waiter) error {
+	defer account.Begin(ctx).End(account.Locks)
 	select {
 	case <-w.ready:
 		return w.err

@@ -3,6 +3,7 @@ package mvcc
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/binary"
 	"errors"
 	"slices"
@@ -86,12 +87,17 @@ func AttachedBytes(value []byte) (total int) {
 
 // Attachment returns a copy of an attachment, if the store has it in any state: also uncommitted, or deleted and not yet collected.
 func (s *Store) Attachment(key string) (value []byte, found bool, err error) {
+	return s.AttachmentFor(context.Background(), key)
+}
+
+// AttachmentFor is Attachment for a request, as in ReaderFor.
+func (s *Store) AttachmentFor(ctx context.Context, key string) (value []byte, found bool, err error) {
 	for _, in := range s.Intents(key) { // first: an intent that is resolved meanwhile becomes a version
 		if in.Write.Kind == Put {
 			return slices.Clone(in.Write.Value), true, nil
 		}
 	}
-	r, err := s.Reader()
+	r, err := s.ReaderFor(ctx)
 	if err != nil {
 		return nil, false, err
 	}

@@ -1,6 +1,7 @@
 package mvcc
 
 import (
+	"context"
 	"errors"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -23,6 +24,11 @@ const readAheadKeys = 64
 // While a batch is being applied, the result may be that from before it, although a Reader sees the batch already. It is up to
 // date once Intents, State or Applied show the batch.
 func (s *Store) Newest(key string, buf []byte) (v Version, ok bool, err error) {
+	return s.NewestFor(context.Background(), key, buf)
+}
+
+// NewestFor is Newest for a request, as in ReaderFor.
+func (s *Store) NewestFor(ctx context.Context, key string, buf []byte) (v Version, ok bool, err error) {
 	if v, ok := s.Cached(key, buf); ok {
 		return v, true, nil
 	}
@@ -39,7 +45,7 @@ func (s *Store) Newest(key string, buf []byte) (v Version, ok bool, err error) {
 		s.e.rows.Fill(ticket, owner, key, 0, nil) // a later insert may cut it out of the span before this one commits
 		return Version{}, true, nil
 	}
-	r, err := s.Reader()
+	r, err := s.ReaderFor(ctx)
 	if err != nil {
 		return v, false, err
 	}

@@ -2,6 +2,7 @@ package mvcc
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -39,6 +40,7 @@ func decodeVersionAt(v *Version, it *pebble.Iterator) error {
 
 // A Reader reads a consistent state of a store. It is for one goroutine, and must be closed.
 type Reader struct {
+	ctx          context.Context //nolint:containedctx // see ReaderFor
 	s            *Store
 	it           iterator
 	idle         scanCursor // of the last scan
@@ -56,7 +58,10 @@ type Reader struct {
 }
 
 // Reader returns a reader of the state that is applied now.
-func (s *Store) Reader() (*Reader, error) {
+func (s *Store) Reader() (*Reader, error) { return s.ReaderFor(context.Background()) }
+
+// ReaderFor is Reader for a request, whose account gets the time of reading blocks. The end of ctx does not affect the reader.
+func (s *Store) ReaderFor(ctx context.Context) (*Reader, error) {
 	if err := s.e.enter(); err != nil {
 		return nil, err
 	}
@@ -73,6 +78,7 @@ func (s *Store) Reader() (*Reader, error) {
 	r.s, r.it, r.table, r.claim, r.asTxn = s, it, table, claim, id.Key{}
 	r.reads = stats.Reads{Iterators: 1}
 	r.lookups = lookups{filtered: filtered}
+	r.ctx = ctx
 	return r, nil
 }
 
@@ -118,7 +124,7 @@ func (r *Reader) Close() error {
 	r.withAttachments = false
 	stats.AddReads(r.reads)
 	e := r.s.e
-	r.s, r.it, r.table = nil, nil, nil
+	r.ctx, r.s, r.it, r.table = nil, nil, nil, nil
 	e.pool.Put(r)
 	e.leave()
 	return err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
@@ -65,6 +66,9 @@ func (r *Reader) countSteps(of iterator) (hidden int) {
 	asIterator(of).ResetStats()
 	r.reads.Steps += int64(stats.InternalStats.PointCount)
 	r.reads.BlockBytes += int64(stats.InternalStats.BlockBytes)
+	if d := stats.InternalStats.BlockReadDuration; d > 0 {
+		account.Of(r.ctx).Add(account.StorageRead, d)
+	}
 	const calls = pebble.InterfaceCall
 	returned := stats.ForwardSeekCount[calls] + stats.ForwardStepCount[calls] + stats.ReverseSeekCount[calls] + stats.ReverseStepCount[calls]
 	return int(stats.InternalStats.PointCount) - 2*returned

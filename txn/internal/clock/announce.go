@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
@@ -94,7 +95,9 @@ func (k *Monitor) AnnounceToLive(ctx context.Context, ts hlc.Timestamp) {
 		return
 	}
 	Raise(&k.announcer.highest, ts) // a later commit may be announced first
-	short, cancel := context.WithTimeout(ctx, min(ahead, k.catchUpTime(hlc.Timestamp(k.announcer.highest.Load()))+announceLiveTimeout))
+	defer k.endWait(account.Begin(ctx))
+	// The round trips are only needed because clocks differ, so their parts do not count.
+	short, cancel := context.WithTimeout(account.Without(ctx), min(ahead, k.catchUpTime(hlc.Timestamp(k.announcer.highest.Load()))+announceLiveTimeout))
 	defer cancel()
 	_ = k.AnnounceCommit(short, ts, false)
 }
@@ -117,6 +120,7 @@ const announcePausePerNode = 100 * time.Microsecond
 // covers it. With all it fails if the list of nodes is too old. Without all, a failed announcement also covers later
 // calls, if the nodes have had time to answer.
 func (k *Monitor) AnnounceCommit(ctx context.Context, ts hlc.Timestamp, all bool) error {
+	defer account.Begin(ctx).End(account.Clock)
 	t := &k.announcer
 	select {
 	case t.token <- struct{}{}:

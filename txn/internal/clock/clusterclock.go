@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
@@ -163,7 +164,9 @@ func (k *Monitor) AwaitClock(ctx context.Context, ts hlc.Timestamp) error {
 		if left <= 0 {
 			return nil
 		}
+		wait := account.Begin(ctx)
 		tasks.Sleep(ctx, left)
+		k.endWait(wait)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
@@ -101,8 +102,10 @@ func (k *Monitor) AwaitClockCheck(ctx context.Context) error {
 		if doubt == nil {
 			return nil
 		}
+		wait := account.Begin(ctx)
 		select {
 		case <-doubt.opened:
+			wait.End(account.Clock)
 		case <-k.host.Context.Done():
 			return protocol.ErrClosed
 		case <-ctx.Done():

@@ -65,6 +65,7 @@ type Monitor struct {
 	stored    atomic.Uint64                           // the timestamp of the latest command that a replica has applied
 	void      atomic.Uint64                           // transactions that began below this timestamp must not read: see CheckBegunInTime
 	verdict   atomicptr.Pointer[hlc.Verdict]          // latest result for the wall clocks
+	outlier   atomic.Uint64                           // see findOutlier
 	peerLag   atomic.Int64                            // how far the slowest measured clock is behind this one, in nanoseconds
 	slowest   atomic.Uint64                           // the peer whose clock is certainly furthest behind, 0 if none is
 

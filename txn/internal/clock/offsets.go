@@ -1,6 +1,7 @@
 package clock
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -57,8 +58,13 @@ func (k *Monitor) updatePeerLag() {
 	now := k.hybrid.Wall()
 	var lag, certainLag time.Duration
 	var slowest consensus.NodeID
+	var buf [8]clockOffset
+	certain := buf[:0]
 	for _, peer := range k.targets(true) { // a node that starts may not be live yet
 		offset, ok := k.offsets.Of(uint64(peer), now)
+		if ok {
+			certain = append(certain, clockOffset{uint64(peer), time.Duration(cmp.Compare(offset.Ahead, 0)) * offset.AtLeast()})
+		}
 		if !ok || offset.Ahead >= 0 || -offset.Ahead > k.hybrid.Bound() {
 			continue
 		}
@@ -68,6 +74,7 @@ func (k *Monitor) updatePeerLag() {
 		}
 	}
 	k.slowest.Store(uint64(slowest))
+	k.outlier.Store(findOutlier(certain))
 	k.peerLag.Store(int64(k.sample.hold(lag)))
 }
 

@@ -78,7 +78,7 @@ func (s *Leaseholder) fill(ctx context.Context, f *protocol.FillRequest, block *
 		return 0, RefusalOf(err)
 	}
 	for range MaxWriteTries {
-		l, err := s.evaluate(f.Txn, nil, nil, nil) // another transaction may have aborted this one by recovery
+		l, err := s.evaluate(ctx, f.Txn, nil, nil, nil) // another transaction may have aborted this one by recovery
 		if err != nil {
 			return 0, err
 		}
@@ -89,7 +89,7 @@ func (s *Leaseholder) fill(ctx context.Context, f *protocol.FillRequest, block *
 		if f.FixedTimestamp && at > f.At {
 			return 0, &protocol.Refusal{Reason: protocol.Pushed, TS: at}
 		}
-		if err := s.validateReads(f.Txn.Key, f.Spans, f.Read, at); err != nil {
+		if err := s.validateReads(ctx, f.Txn.Key, f.Spans, f.Read, at); err != nil {
 			return 0, err
 		}
 		a, err := s.proposeFill(ctx, f, block, at, h)

@@ -174,7 +174,7 @@ func (p *Participant) serveOutcomes(ctx context.Context, s *Leaseholder, q *clus
 		if !s.span.Contains(txn.Anchor) { // another shard may have its record, and lacks the fence
 			return nil, errLeaseEnded
 		}
-		l, err := s.evaluate(txn, nil, nil, nil)
+		l, err := s.evaluate(s.ctx, txn, nil, nil, nil)
 		if err != nil {
 			return nil, err
 		}

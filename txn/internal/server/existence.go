@@ -45,7 +45,7 @@ func (s *Leaseholder) exist(ctx context.Context, span meta.Span, q *protocol.Exi
 	if err != nil {
 		return nil, err
 	}
-	above, uncontended, err := s.existUncontended(reply, q)
+	above, uncontended, err := s.existUncontended(ctx, reply, q)
 	guard.Release()
 	if err == nil && !uncontended { // each key is read at the same timestamp, so they need no common latch
 		above, err = s.existByGet(ctx, reply, q)
@@ -60,7 +60,7 @@ func (s *Leaseholder) exist(ctx context.Context, span meta.Span, q *protocol.Exi
 // existUncontended marks the keys that have a value, and returns the latest timestamp
 // found. It marks none and returns false if another transaction has an intent at any key. The caller holds latches
 // on the keys.
-func (s *Leaseholder) existUncontended(reply protocol.ExistReply, q *protocol.ExistRequest) (above hlc.Timestamp, uncontended bool, err error) {
+func (s *Leaseholder) existUncontended(ctx context.Context, reply protocol.ExistReply, q *protocol.ExistRequest) (above hlc.Timestamp, uncontended bool, err error) {
 	for _, key := range q.Keys {
 		if committed, in, err := s.checkIntents(&q.ReadView, s.store.Intents(key)); committed != nil || in != nil || err != nil {
 			return 0, false, err
@@ -72,7 +72,7 @@ func (s *Leaseholder) existUncontended(reply protocol.ExistReply, q *protocol.Ex
 	for _, key := range q.Keys {
 		s.reads.Read(key, q.At, q.Txn)
 	}
-	r, err := s.readerAs(q.Txn, q.At)
+	r, err := s.readerAs(ctx, q.Txn, q.At)
 	if err != nil {
 		return 0, false, err
 	}

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"context"
+
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -10,11 +12,11 @@ import (
 )
 
 // auditUnchanged asserts what the caches of writes have shown: that no other transaction has a version in spans in (after, at].
-func (s *Leaseholder) auditUnchanged(txn id.Key, spans []meta.Span, after, at hlc.Timestamp) {
+func (s *Leaseholder) auditUnchanged(ctx context.Context, txn id.Key, spans []meta.Span, after, at hlc.Timestamp) {
 	if !invariant.Audits() {
 		return
 	}
-	r, err := s.reader(after)
+	r, err := s.reader(ctx, after)
 	if err != nil {
 		return
 	}

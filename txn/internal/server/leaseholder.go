@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
@@ -140,6 +141,7 @@ func (p *Participant) leaseholderInTerm(ctx context.Context, r *cluster.Replica,
 		return s, s.failure
 	default: // fast path without select on ctx
 	}
+	defer account.Begin(ctx).End(account.OtherNodes) // the lease begins with a round of replication
 	select {
 	case <-s.ready:
 		return s, s.failure
@@ -344,6 +346,11 @@ func (s *Leaseholder) writeHeader() mvcc.Header {
 // that the command cannot be applied later.
 func (s *Leaseholder) propose(b []byte) (mvcc.Answer, error) {
 	return s.decodeProposalResult(s.r.Propose(s.leadership, s.generation, consensus.Command{Data: b}))
+}
+
+// proposeAccounted is propose for a request whose account gets the wait.
+func (s *Leaseholder) proposeAccounted(ctx context.Context, b []byte) (mvcc.Answer, error) {
+	return s.decodeProposalResult(s.r.Propose(s.leadership, s.generation, consensus.Command{Data: b, Meter: account.Of(ctx)}))
 }
 
 // proposeFor is propose for a request that waits at most until ctx ends. Its locks and latches are

@@ -6,6 +6,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
@@ -40,7 +41,10 @@ func (s *Leaseholder) CountReplication(meter *cluster.Meter, before cluster.Cost
 func throttled(h shardHandler) shardHandler {
 	return func(ctx context.Context, s *Leaseholder, q *cluster.Request) ([]byte, error) {
 		if e := atomicptr.Load(&s.p.engine); e.Throttled() {
-			if err := e.AwaitWrite(ctx, len(q.Body)); err != nil {
+			wait := account.Begin(ctx)
+			err := e.AwaitWrite(ctx, len(q.Body))
+			wait.End(account.Admission)
+			if err != nil {
 				return nil, fmt.Errorf("txn: %w: writes wait for compactions: %w", consensus.ErrRejected, err)
 			}
 		}

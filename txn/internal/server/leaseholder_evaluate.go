@@ -34,7 +34,7 @@ type evaluation struct {
 // the anchor if it is in this shard. w is the request that writes the keys, or nil; pending are its
 // uncommitted dependencies. If w does not compare a key's version, latest may contain only an upper
 // bound of the version's timestamp, which is below the start of the transaction.
-func (s *Leaseholder) evaluate(txn id.Txn, keys []string, w *protocol.WriteRequest, pending []*mvcc.Version) (l evaluation, err error) {
+func (s *Leaseholder) evaluate(ctx context.Context, txn id.Txn, keys []string, w *protocol.WriteRequest, pending []*mvcc.Version) (l evaluation, err error) {
 	if len(keys) == 1 {
 		one := new(struct {
 			key    [1]commit.Key
@@ -56,11 +56,11 @@ func (s *Leaseholder) evaluate(txn id.Txn, keys []string, w *protocol.WriteReque
 	}()
 	latest := func(key string) (v mvcc.Version, wrote hlc.Timestamp, err error) {
 		// Older versions matter only if an earlier request may have written one of them.
-		if v, ok, err := s.store.Newest(key, nil); err != nil || ok && !v.By(txn.Key) && (v.TS < txn.Start || w != nil && w.First) {
+		if v, ok, err := s.store.NewestFor(ctx, key, nil); err != nil || ok && !v.By(txn.Key) && (v.TS < txn.Start || w != nil && w.First) {
 			return v, 0, err
 		}
 		if r == nil {
-			if r, err = s.store.Reader(); err != nil {
+			if r, err = s.store.ReaderFor(ctx); err != nil {
 				return v, 0, err
 			}
 		}
@@ -144,7 +144,7 @@ func (s *Leaseholder) evaluateAndPropose(ctx context.Context, txn id.Txn, keys [
 	}
 	defer guard.Release()
 	for {
-		l, err := s.evaluate(txn, keys, nil, nil)
+		l, err := s.evaluate(ctx, txn, keys, nil, nil)
 		if err != nil {
 			return err
 		}
@@ -156,7 +156,7 @@ func (s *Leaseholder) evaluateAndPropose(ctx context.Context, txn id.Txn, keys [
 		if e.Put.Status == commit.Committed && l.Record.Status == commit.Pending {
 			h.Writer = txn.Key // the command is rejected if the node was fenced or the transaction has expired
 		}
-		a, err := s.propose(appendEffect(mvcc.AppendHeader(make([]byte, 0, 256), &h), txn, &e))
+		a, err := s.proposeAccounted(ctx, appendEffect(mvcc.AppendHeader(make([]byte, 0, 256), &h), txn, &e))
 		switch {
 		case err == nil && (a.Verdict == mvcc.Fenced || a.Verdict == mvcc.Expired):
 			continue // this is permanent, and the next evaluation sees it

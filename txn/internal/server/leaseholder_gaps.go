@@ -27,11 +27,11 @@ const (
 // absent is false if the keys are too few, if one has a version, or if there is an intent between the first and
 // the last. If there are too many gaps, absent is false too, unless allowMerged is set: the list is then one span
 // over all keys, whose latch delays other writes between them.
-func (s *Leaseholder) findGaps(keys []string, allowMerged bool) (list []meta.Span, absent bool, err error) {
+func (s *Leaseholder) findGaps(ctx context.Context, keys []string, allowMerged bool) (list []meta.Span, absent bool, err error) {
 	if len(keys) < shortcut.GapLatches.Limit(GapKeys) || !slices.IsSorted(keys) || s.hasIntents(keys) {
 		return nil, false, nil
 	}
-	r, err := s.store.Reader()
+	r, err := s.store.ReaderFor(ctx)
 	if err != nil {
 		return nil, false, err
 	}
@@ -65,7 +65,7 @@ func (s *Leaseholder) hasIntents(keys []string) (some bool) {
 // latchGaps acquires span latches on the gaps around the keys, and the latches in others. It returns no gaps, and
 // holds no latch, unless findGaps reports the keys as absent both before and after the latches are acquired.
 func (s *Leaseholder) latchGaps(ctx context.Context, keys []string, allowMerged bool, mode latch.Mode, others []latch.Want) (latch.Guard, []meta.Span, error) {
-	list, absent, err := s.findGaps(keys, allowMerged)
+	list, absent, err := s.findGaps(ctx, keys, allowMerged)
 	if !absent || err != nil {
 		return latch.Guard{}, nil, err
 	}
@@ -77,7 +77,7 @@ func (s *Leaseholder) latchGaps(ctx context.Context, keys []string, allowMerged 
 		return guard, nil, err
 	}
 	// A writer that held latches before may have filled a gap.
-	again, absent, err := s.findGaps(keys, allowMerged)
+	again, absent, err := s.findGaps(ctx, keys, allowMerged)
 	if !absent || err != nil || !slices.Equal(again, list) {
 		guard.Release()
 		return latch.Guard{}, nil, err
@@ -96,7 +96,7 @@ func (s *Leaseholder) absentInGaps(ctx context.Context, q *protocol.ExistRequest
 		return false, err
 	}
 	defer guard.Release()
-	r, err := s.reader(q.At) // fails below the GC threshold
+	r, err := s.reader(ctx, q.At) // fails below the GC threshold
 	if err != nil {
 		return false, err
 	}

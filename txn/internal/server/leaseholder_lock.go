@@ -68,7 +68,7 @@ func (s *Leaseholder) readInstead(ctx context.Context, g *protocol.LockRequest) 
 	if !g.NoWait {
 		var buf [256]byte
 		// Looking first spares the waiters for a hot row the latch of its commit.
-		if v, ok, err := s.store.Newest(g.Key, buf[:0]); err != nil || ok && v.Exists() {
+		if v, ok, err := s.store.NewestFor(ctx, g.Key, buf[:0]); err != nil || ok && v.Exists() {
 			return read, err != nil, err
 		}
 	}
@@ -133,7 +133,7 @@ func (s *Leaseholder) readLocked(ctx context.Context, g *protocol.LockRequest) (
 	if err := s.checkConflict(g.Txn, g.Key, false); err != nil {
 		return protocol.KeyRead{}, err
 	}
-	v, _, err := s.versionAt(g.Txn, g.Key, g.At, hlc.Max, 0) // below the GC threshold conflicts cannot be detected, see validateReads
+	v, _, err := s.versionAt(ctx, g.Txn, g.Key, g.At, hlc.Max, 0) // below the GC threshold conflicts cannot be detected, see validateReads
 	if err != nil {
 		return protocol.KeyRead{}, RefusalOf(err)
 	}
@@ -158,7 +158,7 @@ func (s *Leaseholder) readBesideWriters(ctx context.Context, g *protocol.LockReq
 	if err != nil {
 		return protocol.KeyRead{}, err
 	}
-	now, _, err := s.versionAt(g.Txn, g.Key, g.At, hlc.Max, 0)
+	now, _, err := s.versionAt(ctx, g.Txn, g.Key, g.At, hlc.Max, 0)
 	if then.TS > now.TS { // committed, but still an intent
 		return protocol.KeyRead{Found: then.Found, TS: then.TS}, RefusalOf(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
@@ -47,7 +48,7 @@ func (s *Leaseholder) prepare(ctx context.Context, w *protocol.WriteRequest) (co
 func (s *Leaseholder) writeIntents(ctx context.Context, w *protocol.WriteRequest, h *requestLocks) (commit.PrepareReply, error) {
 	m := commit.Prepare{Txn: w.Txn, Keys: w.Keys(), TS: w.At, Promises: w.Promised, Floating: !w.FixedTimestamp}
 	for range MaxWriteTries {
-		l, err := s.evaluate(w.Txn, m.Keys, w, nil)
+		l, err := s.evaluate(ctx, w.Txn, m.Keys, w, nil)
 		if err != nil {
 			return commit.PrepareReply{}, err
 		}
@@ -71,18 +72,18 @@ func (s *Leaseholder) writeIntents(ctx context.Context, w *protocol.WriteRequest
 		if err := s.checkReceipt(w.Receipt); err != nil {
 			return reply, err
 		}
-		if err := s.validate(w, e.LayTS); err != nil {
+		if err := s.validate(ctx, w, e.LayTS); err != nil {
 			return reply, err
 		}
 		if invariant.Enabled {
 			invariant.Always(e.LayTS >= m.TS || len(e.Lay) == 0, "%v gets intents at %v, below the requested %v", w.Txn.Key, e.LayTS, m.TS)
 		}
-		a, err := s.proposeIntents(w, &e, h)
+		a, err := s.proposeIntents(ctx, w, &e, h)
 		if err != nil {
 			return reply, err
 		}
 		if a.Verdict != mvcc.TooLow {
-			return reply, s.writeRefusal(a, w)
+			return reply, s.writeRefusal(ctx, a, w)
 		}
 		w.At = max(w.At, s.retryTimestamp(a)) // the command had no effect, and the latches are still held
 	}
@@ -91,7 +92,7 @@ func (s *Leaseholder) writeIntents(ctx context.Context, w *protocol.WriteRequest
 
 // proposeIntents proposes the intents that an evaluation has chosen. It first marks their locks as
 // prepared, so that a conflicting request pushes the transaction instead of taking its locks.
-func (s *Leaseholder) proposeIntents(w *protocol.WriteRequest, e *commit.Effect, h *requestLocks) (mvcc.Answer, error) {
+func (s *Leaseholder) proposeIntents(ctx context.Context, w *protocol.WriteRequest, e *commit.Effect, h *requestLocks) (mvcc.Answer, error) {
 	hd := s.writeHeader()
 	hd.Writer, hd.TS = w.Txn.Key, e.LayTS
 	if w.HasReadsToValidate() {
@@ -115,7 +116,7 @@ func (s *Leaseholder) proposeIntents(w *protocol.WriteRequest, e *commit.Effect,
 			return mvcc.Answer{}, RefusalOf(err)
 		}
 	}
-	return s.proposeWithRiders(s.leadership, consensus.Command{Data: appendReceiptRecord(w.Receipt, appendEffect(c, w.Txn, e))}, h)
+	return s.proposeWithRiders(s.leadership, consensus.Command{Data: appendReceiptRecord(w.Receipt, appendEffect(c, w.Txn, e)), Meter: account.Of(ctx)}, h)
 }
 
 // hasIntentsOf reports whether the transaction has an intent at any key of a request.

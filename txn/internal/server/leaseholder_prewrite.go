@@ -90,7 +90,7 @@ func (s *Leaseholder) prewrite(ctx context.Context, q *protocol.PrewriteRequest,
 		return 0, 0, fmt.Errorf("txn: %w: %w", consensus.ErrRejected, err)
 	}
 	defer s.prewriting.Release(size)
-	l, err := s.evaluate(q.Txn, keys, w, nil)
+	l, err := s.evaluate(ctx, q.Txn, keys, w, nil)
 	if err != nil {
 		return 0, 0, err
 	}

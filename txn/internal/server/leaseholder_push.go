@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -136,6 +137,7 @@ func (s *Leaseholder) awaitIntent(ctx context.Context, in *mvcc.Intent, l *proto
 // its commit timestamp is known, or it will commit above the read, which it records in l.passed. If ended is set, a
 // commit timestamp that is known already does not end the wait.
 func (s *Leaseholder) awaitTxn(ctx context.Context, txn id.Txn, ended bool, l *protocol.ReadView) error {
+	defer account.Begin(ctx).End(account.Locks)
 	p, q := s.pushRead(txn, l)
 	known := p.known
 	if ended {

@@ -62,7 +62,7 @@ func (s *Leaseholder) Get(ctx context.Context, g *protocol.GetRequest) (protocol
 			continue
 		}
 		s.reads.Read(g.Key, g.At, g.Txn)
-		read, err := s.readKey(g, committed)
+		read, err := s.readKey(ctx, g, committed)
 		guard.Release()
 		if err != nil {
 			return protocol.KeyRead{}, err
@@ -73,8 +73,8 @@ func (s *Leaseholder) Get(ctx context.Context, g *protocol.GetRequest) (protocol
 
 // readKey reads a key from the store. The caller holds the latch. committed is a write that is committed and still an intent,
 // or nil.
-func (s *Leaseholder) readKey(g *protocol.GetRequest, committed *mvcc.Version) (protocol.KeyRead, error) {
-	v, above, err := s.versionAt(g.Txn, g.Key, g.At, g.At, g.Horizon)
+func (s *Leaseholder) readKey(ctx context.Context, g *protocol.GetRequest, committed *mvcc.Version) (protocol.KeyRead, error) {
+	v, above, err := s.versionAt(ctx, g.Txn, g.Key, g.At, g.At, g.Horizon)
 	if committed != nil && committed.TS <= g.At && committed.TS >= v.TS {
 		v = *committed
 		v.Value = slices.Clone(v.Value)
@@ -83,7 +83,7 @@ func (s *Leaseholder) readKey(g *protocol.GetRequest, committed *mvcc.Version) (
 	}
 	read := protocol.NewKeyRead(&v, above)
 	if !read.Found && err == nil && mvcc.IsAttachment(g.Key) { // the client may have read the owner at another timestamp
-		read.Value, read.Found, err = s.store.Attachment(g.Key)
+		read.Value, read.Found, err = s.store.AttachmentFor(ctx, g.Key)
 		read.TS = g.At
 	}
 	return read, err
@@ -91,14 +91,14 @@ func (s *Leaseholder) readKey(g *protocol.GetRequest, committed *mvcc.Version) (
 
 // versionAt returns the latest version of a key at or below upTo, for a transaction with the read timestamp at. above is as for
 // mvcc.Reader.Get. The value is a copy.
-func (s *Leaseholder) versionAt(txn id.Key, key string, at, upTo, horizon hlc.Timestamp) (v mvcc.Version, above hlc.Timestamp, err error) {
+func (s *Leaseholder) versionAt(ctx context.Context, txn id.Key, key string, at, upTo, horizon hlc.Timestamp) (v mvcc.Version, above hlc.Timestamp, err error) {
 	if s.store.Provisional(txn) == nil { // otherwise it has streamed writes: see readerAs
-		v, ok, err := s.store.Newest(key, nil)
+		v, ok, err := s.store.NewestFor(ctx, key, nil)
 		if err != nil || ok && v.TS <= upTo && at >= s.store.State().Threshold {
 			return v, 0, err
 		}
 	}
-	r, err := s.readerAs(txn, at)
+	r, err := s.readerAs(ctx, txn, at)
 	if err != nil {
 		return v, 0, err
 	}
@@ -108,15 +108,15 @@ func (s *Leaseholder) versionAt(txn id.Key, key string, at, upTo, horizon hlc.Ti
 }
 
 // reader returns a reader of the store, or an error if the timestamp is below the GC threshold.
-func (s *Leaseholder) reader(at hlc.Timestamp) (*mvcc.Reader, error) {
-	return readerAt(s.r, s.store, at)
+func (s *Leaseholder) reader(ctx context.Context, at hlc.Timestamp) (*mvcc.Reader, error) {
+	return readerAt(ctx, s.r, s.store, at)
 }
 
 // readerAs returns a reader that sees the writes that a transaction has streamed. If recovery has
 // aborted the transaction it returns a Refusal: without these writes, the client could come to wrong
 // conclusions before it commits.
-func (s *Leaseholder) readerAs(txn id.Key, at hlc.Timestamp) (*mvcc.Reader, error) {
-	r, err := s.reader(at)
+func (s *Leaseholder) readerAs(ctx context.Context, txn id.Key, at hlc.Timestamp) (*mvcc.Reader, error) {
+	r, err := s.reader(ctx, at)
 	if err == nil && !r.ReadAs(txn) {
 		return nil, errors.Join(&protocol.Refusal{Reason: protocol.Recovered}, r.Close())
 	}
@@ -124,8 +124,8 @@ func (s *Leaseholder) readerAs(txn id.Key, at hlc.Timestamp) (*mvcc.Reader, erro
 }
 
 // readerAt returns a reader of a replica's store, or a TooOldError if at is below the GC threshold.
-func readerAt(from *cluster.Replica, store *mvcc.Store, at hlc.Timestamp) (*mvcc.Reader, error) {
-	r, err := store.Reader()
+func readerAt(ctx context.Context, from *cluster.Replica, store *mvcc.Store, at hlc.Timestamp) (*mvcc.Reader, error) {
+	r, err := store.ReaderFor(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -189,7 +189,7 @@ func (s *Leaseholder) scan(ctx context.Context, g *protocol.ScanRequest, from co
 	if err != nil {
 		return nil, err
 	}
-	b, err := s.readSpan(g, left, from)
+	b, err := s.readSpan(ctx, g, left, from)
 	guard.Release()
 	if err != nil {
 		return nil, err
@@ -242,8 +242,8 @@ func (s *Leaseholder) latchSpan(ctx context.Context, l *protocol.ReadView, span 
 
 // readSpan returns the rows of a span up to the limits of the request, and the key at which the next request
 // continues. It records the read in the timestamp cache.
-func (s *Leaseholder) readSpan(g *protocol.ScanRequest, left unresolved, from consensus.NodeID) ([]byte, error) {
-	r, err := s.readerAs(g.Txn, g.At)
+func (s *Leaseholder) readSpan(ctx context.Context, g *protocol.ScanRequest, left unresolved, from consensus.NodeID) ([]byte, error) {
+	r, err := s.readerAs(ctx, g.Txn, g.At)
 	if err != nil {
 		return nil, err
 	}

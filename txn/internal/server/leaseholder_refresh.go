@@ -37,10 +37,10 @@ func (s *Leaseholder) Refresh(ctx context.Context, c *protocol.RefreshRequest) e
 		return err
 	}
 	defer guard.Release()
-	if err := s.validateReads(c.Txn, c.Spans, c.After, c.At); err != nil {
+	if err := s.validateReads(ctx, c.Txn, c.Spans, c.After, c.At); err != nil {
 		return err
 	}
-	if err := s.validateGuards(c.Txn, c.Guards, c.At); err != nil {
+	if err := s.validateGuards(ctx, c.Txn, c.Guards, c.At); err != nil {
 		return err
 	}
 	return s.confirmLease(ctx)
@@ -73,7 +73,7 @@ func (s *Leaseholder) noteReads(spans []meta.Span, at hlc.Timestamp, by id.Key) 
 // validateReads returns a Refusal if another transaction has written in spans in (after, at], or has open writes there and
 // cannot be pushed above at. It also refuses if the check needs versions below the GC threshold. It records the read at
 // the timestamp at, so that a successful check remains true. The caller has latches on the spans.
-func (s *Leaseholder) validateReads(txn id.Key, spans []meta.Span, after, at hlc.Timestamp) error {
+func (s *Leaseholder) validateReads(ctx context.Context, txn id.Key, spans []meta.Span, after, at hlc.Timestamp) error {
 	if len(spans) == 0 {
 		return nil
 	}
@@ -111,21 +111,21 @@ func (s *Leaseholder) validateReads(txn id.Key, spans []meta.Span, after, at hlc
 		}
 	}
 	s.noteReads(spans, at, txn)
-	return s.checkUnchanged(txn, spans, after, at)
+	return s.checkUnchanged(ctx, txn, spans, after, at)
 }
 
 // checkUnchanged returns a Refusal if another transaction has a version in spans in (after, at]. It reads the store only where
 // the leaseholder's memory of writes cannot rule that out.
-func (s *Leaseholder) checkUnchanged(txn id.Key, spans []meta.Span, after, at hlc.Timestamp) error {
+func (s *Leaseholder) checkUnchanged(ctx context.Context, txn id.Key, spans []meta.Span, after, at hlc.Timestamp) error {
 	if len(spans) >= spansPerRun && after >= s.store.State().Threshold {
 		var err error
-		if spans, err = s.withoutUnchangedRuns(txn, spans, after, at); err != nil {
+		if spans, err = s.withoutUnchangedRuns(ctx, txn, spans, after, at); err != nil {
 			return err
 		}
 	}
 	var unknown []meta.Span
 	for i, sp := range spans {
-		if protocol.IsPoint(sp) && s.isUnchangedSince(txn, sp.Start, after) {
+		if protocol.IsPoint(sp) && s.isUnchangedSince(ctx, txn, sp.Start, after) {
 			continue
 		}
 		if unknown == nil {
@@ -138,11 +138,11 @@ func (s *Leaseholder) checkUnchanged(txn id.Key, spans []meta.Span, after, at hl
 	}
 	if len(unknown) == 0 {
 		if invariant.Enabled {
-			s.auditUnchanged(txn, spans, after, at)
+			s.auditUnchanged(ctx, txn, spans, after, at)
 		}
 		return nil
 	}
-	r, err := s.reader(after) // the GC threshold has removed tombstones below it
+	r, err := s.reader(ctx, after) // the GC threshold has removed tombstones below it
 	if err != nil {
 		return RefusalOf(err)
 	}
@@ -163,13 +163,13 @@ const spansPerRun = 256
 
 // withoutUnchangedRuns returns spans without those runs of them in which nothing has changed, also between the spans. The keys of a large
 // statement are often dense, and one scan then replaces a seek for each. Beside other large statements the caches know none of them.
-func (s *Leaseholder) withoutUnchangedRuns(txn id.Key, spans []meta.Span, after, at hlc.Timestamp) (rest []meta.Span, err error) {
+func (s *Leaseholder) withoutUnchangedRuns(ctx context.Context, txn id.Key, spans []meta.Span, after, at hlc.Timestamp) (rest []meta.Span, err error) {
 	var r *mvcc.Reader
 	for run := range slices.Chunk(spans, spansPerRun) {
 		isUnchanged := false
 		if first := run[0].Start; s.writes.Max(first, txn) > after && !slices.ContainsFunc(run, func(sp meta.Span) bool { return !protocol.IsPoint(sp) || sp.Start < first }) {
 			if r == nil {
-				if r, err = s.reader(after); err != nil {
+				if r, err = s.reader(ctx, after); err != nil {
 					return nil, RefusalOf(err)
 				}
 			}
@@ -189,24 +189,24 @@ func (s *Leaseholder) withoutUnchangedRuns(txn id.Key, spans []meta.Span, after,
 }
 
 // isUnchangedSince reports whether the caches show that no other transaction has written a key after a timestamp.
-func (s *Leaseholder) isUnchangedSince(txn id.Key, key string, after hlc.Timestamp) bool {
+func (s *Leaseholder) isUnchangedSince(ctx context.Context, txn id.Key, key string, after hlc.Timestamp) bool {
 	if s.writes.Max(key, txn) <= after {
 		return true
 	}
 	var buf [256]byte
-	v, ok, err := s.store.Newest(key, buf[:0])
+	v, ok, err := s.store.NewestFor(ctx, key, buf[:0])
 	return err == nil && ok && v.TS <= after && after >= s.store.State().Threshold
 }
 
 // validateGuards returns a Refusal if a guarded span has changed between its own since timestamp and at, or if
 // a lock was lost.
-func (s *Leaseholder) validateGuards(txn id.Key, guards []protocol.GuardedSpans, at hlc.Timestamp) error {
+func (s *Leaseholder) validateGuards(ctx context.Context, txn id.Key, guards []protocol.GuardedSpans, at hlc.Timestamp) error {
 	for _, g := range guards {
 		var err error
 		if g.Grant != 0 {
 			err = s.validateLocks(txn, g.Spans, g.Grant, at)
 		} else {
-			err = s.validateReads(txn, g.Spans, g.Since, at)
+			err = s.validateReads(ctx, txn, g.Spans, g.Since, at)
 		}
 		if err != nil {
 			return err
@@ -217,12 +217,12 @@ func (s *Leaseholder) validateGuards(txn id.Key, guards []protocol.GuardedSpans,
 
 // validate returns a Refusal if the read set or a guard of a request has changed up to the commit timestamp at, or if a
 // lock was lost. It records those reads in the timestamp cache at that timestamp.
-func (s *Leaseholder) validate(w *protocol.WriteRequest, at hlc.Timestamp) error {
+func (s *Leaseholder) validate(ctx context.Context, w *protocol.WriteRequest, at hlc.Timestamp) error {
 	if err := s.validateWriteLocks(w); err != nil {
 		return err
 	}
-	if err := s.validateReads(w.Txn.Key, w.Spans, w.Read, at); err != nil {
+	if err := s.validateReads(ctx, w.Txn.Key, w.Spans, w.Read, at); err != nil {
 		return err
 	}
-	return s.validateGuards(w.Txn.Key, w.Guards, at)
+	return s.validateGuards(ctx, w.Txn.Key, w.Guards, at)
 }

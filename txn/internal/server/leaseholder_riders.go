@@ -173,7 +173,7 @@ func (s *Leaseholder) evaluateRider(r *rider) (e commit.Effect, ok bool) {
 		if r.guard, err = s.latches.Acquire(noWait, s.latchesFor(m.Txn, m.Keys)); err != nil {
 			return e, false
 		}
-		l, err := s.evaluate(m.Txn, m.Keys, nil, nil)
+		l, err := s.evaluate(s.ctx, m.Txn, m.Keys, nil, nil)
 		if err != nil || !m.Commit {
 			return e, false
 		}

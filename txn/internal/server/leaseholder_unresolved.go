@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
@@ -35,6 +36,7 @@ const resolveWait = 50 * time.Millisecond
 // awaitVersions pushes a committed transaction and waits until its intents are resolved, at most for
 // resolveWait. It fails if the request or the lease ends.
 func (s *Leaseholder) awaitVersions(ctx context.Context, txn id.Txn) error {
+	defer account.Begin(ctx).End(account.Locks)
 	t := time.NewTimer(resolveWait)
 	defer t.Stop()
 	select {

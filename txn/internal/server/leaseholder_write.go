@@ -255,7 +255,7 @@ func (s *Leaseholder) Commit(ctx context.Context, w *protocol.WriteRequest) (ts 
 	latest := w.LatestTimestamp()
 	for range MaxWriteTries {
 		pending := s.pendingDependencies(w) // before evaluate: a version that is no longer pending is in the store then
-		l, err := s.evaluate(w.Txn, keys, w, pending)
+		l, err := s.evaluate(ctx, w.Txn, keys, w, pending)
 		if err != nil {
 			return 0, err
 		}
@@ -273,7 +273,7 @@ func (s *Leaseholder) Commit(ctx context.Context, w *protocol.WriteRequest) (ts 
 		if at > latest {
 			return 0, &protocol.Refusal{Reason: protocol.Pushed, TS: at}
 		}
-		if err := s.validate(w, at); err != nil {
+		if err := s.validate(ctx, w, at); err != nil {
 			return 0, err
 		}
 		var releasable []string
@@ -291,7 +291,7 @@ func (s *Leaseholder) Commit(ctx context.Context, w *protocol.WriteRequest) (ts 
 			}
 			continue
 		}
-		if err := s.writeRefusal(a, w); err != nil {
+		if err := s.writeRefusal(ctx, a, w); err != nil {
 			return 0, err
 		}
 		return max(at, a.TS), nil
@@ -351,9 +351,9 @@ func (s *Leaseholder) retryTimestamp(a mvcc.Answer) hlc.Timestamp {
 }
 
 // writeRefusal converts the verdict on a write to an error for the client.
-func (s *Leaseholder) writeRefusal(a mvcc.Answer, w *protocol.WriteRequest) error {
+func (s *Leaseholder) writeRefusal(ctx context.Context, a mvcc.Answer, w *protocol.WriteRequest) error {
 	if a.Verdict == mvcc.OutOfRange {
-		return s.outOfRange(w)
+		return s.outOfRange(ctx, w)
 	}
 	return verdictError(a, w.Writes)
 }
@@ -361,7 +361,7 @@ func (s *Leaseholder) writeRefusal(a mvcc.Answer, w *protocol.WriteRequest) erro
 // outOfRange returns OutOfRange for a counter that an addition would move out of its bounds,
 // whatever the outcome of uncommitted additions. If there is none, uncommitted additions are the
 // reason, and it returns a Conflict with one of them. It pushes the transactions of such additions.
-func (s *Leaseholder) outOfRange(w *protocol.WriteRequest) error {
+func (s *Leaseholder) outOfRange(ctx context.Context, w *protocol.WriteRequest) error {
 	var conflicting *mvcc.Intent
 	var uncontested []mvcc.Write
 	var keys []string
@@ -380,7 +380,7 @@ func (s *Leaseholder) outOfRange(w *protocol.WriteRequest) error {
 			s.pushTxn(in.Txn, w.Txn.Key)
 		}
 	}
-	l, err := s.evaluate(w.Txn, keys, nil, nil) // after the intents, so that none is missed
+	l, err := s.evaluate(ctx, w.Txn, keys, nil, nil) // after the intents, so that none is missed
 	if err != nil {
 		return err
 	}

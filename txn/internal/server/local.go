@@ -19,7 +19,7 @@ func (s *Leaseholder) GetNewest(ctx context.Context, l *protocol.ReadView, keys 
 	}
 	buf := make([]byte, 0, 512)
 	for more := !s.store.HasOpenProvisional(); more && n < len(keys) && len(s.store.Intents(keys[n])) == 0; n++ {
-		v, ok, err := s.store.Newest(keys[n], buf)
+		v, ok, err := s.store.NewestFor(ctx, keys[n], buf)
 		if err != nil || !ok || v.TS > l.At {
 			break
 		}

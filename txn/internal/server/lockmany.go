@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
@@ -152,7 +153,9 @@ func (s *Leaseholder) tryLock(ctx context.Context, g *protocol.LockRequest, once
 			// Its coordinator is gone. A waiting request would leave this to abortAbandonedBlockers.
 			s.locks.Abort(conflict.Holder, &lock.WoundedError{Owner: conflict.Holder, By: g.Txn, Key: g.Key})
 		}
+		pause := account.Begin(ctx)
 		tasks.Sleep(ctx, 100*time.Microsecond<<min(n, 6))
+		pause.End(account.Locks)
 	}
 	return true, ctx.Err()
 }

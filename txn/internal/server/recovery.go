@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
@@ -215,6 +216,7 @@ func (p *Participant) Outcome(ctx context.Context, txn id.Txn) (commit.Outcome, 
 // awaitOutcome returns when known is closed. It returns an error if ctx ends or the shard of a key
 // is unavailable.
 func (p *Participant) awaitOutcome(ctx context.Context, known <-chan struct{}, key string) error {
+	defer account.Begin(ctx).End(account.Locks)
 	check := time.NewTicker(MaintenanceInterval)
 	defer check.Stop()
 	for {

@@ -21,6 +21,7 @@ type Program func(ctx context.Context, rows *Rows, arg []byte) ([]byte, error)
 // Rows are the committed rows of a span at a transaction's read timestamp, with those of its own writes that the call carries.
 // They are valid while the program runs, and not safe for concurrent use.
 type Rows struct {
+	ctx           context.Context //nolint:containedctx // of the running program, whose account gets the reads; may be nil
 	replica       *cluster.Replica
 	store         *mvcc.Store
 	r             *mvcc.Reader // nil before the first read
@@ -130,7 +131,7 @@ func (r *Rows) Get(key string) (value []byte, there bool, err error) {
 
 // versionAt returns the version of a key at the read timestamp, from the row cache if that is the newest one.
 func (r *Rows) versionAt(key string) (v mvcc.Version, above hlc.Timestamp, err error) {
-	v, ok, err := r.store.Newest(key, nil)
+	v, ok, err := r.store.NewestFor(r.context(), key, nil)
 	if err != nil || ok && v.TS <= r.view.At && r.view.At >= r.store.State().Threshold {
 		return v, 0, err
 	}
@@ -140,10 +141,17 @@ func (r *Rows) versionAt(key string) (v mvcc.Version, above hlc.Timestamp, err e
 	return r.r.Get(key, r.view.At, r.view.Horizon)
 }
 
+func (r *Rows) context() context.Context {
+	if r.ctx == nil {
+		return context.Background()
+	}
+	return r.ctx
+}
+
 // openReader opens the MVCC reader for the read timestamp, unless it is open.
 func (r *Rows) openReader() (err error) {
 	if r.r == nil {
-		r.r, err = readerAt(r.replica, r.store, r.view.At)
+		r.r, err = readerAt(r.context(), r.replica, r.store, r.view.At)
 	}
 	return err
 }
@@ -151,6 +159,7 @@ func (r *Rows) openReader() (err error) {
 // run runs a program and closes the reader. It discards the result if ctx has ended: that may report the cancellation as an
 // error of the caller's statement, although only this node is stopping.
 func (r *Rows) run(ctx context.Context, program Program, arg []byte) ([]byte, error) {
+	r.ctx = ctx
 	b, err := program(ctx, r, arg)
 	if err == nil && ctx.Err() != nil {
 		err = context.Cause(ctx)

@@ -24,7 +24,7 @@ func (s *Leaseholder) ScanSpans(ctx context.Context, l *protocol.ReadView, spans
 		return nil, false
 	}
 	if !slices.ContainsFunc(spans, s.hasOpenWrites) {
-		rows, ok = s.readSpans(l, spans, keys, want)
+		rows, ok = s.readSpans(ctx, l, spans, keys, want)
 	}
 	guard.Release()
 	return rows, ok && s.confirmLease(ctx) == nil
@@ -53,12 +53,12 @@ func (s *Leaseholder) hasOpenWrites(sp meta.Span) (some bool) {
 }
 
 // readSpans returns the rows of spans, and records the reads in the timestamp cache. The caller has latches on them.
-func (s *Leaseholder) readSpans(l *protocol.ReadView, spans []meta.Span, keys []string, want LocalRows) (rows []protocol.Row, ok bool) {
+func (s *Leaseholder) readSpans(ctx context.Context, l *protocol.ReadView, spans []meta.Span, keys []string, want LocalRows) (rows []protocol.Row, ok bool) {
 	found := want
-	if !s.readCached(l, spans, keys, &found) {
+	if !s.readCached(ctx, l, spans, keys, &found) {
 		want.expected, want.rows, want.values = found.expected, found.rows[:0], found.values[:0] // the scan reuses their memory
 		found = want
-		r, err := s.readerAs(l.Txn, l.At)
+		r, err := s.readerAs(ctx, l.Txn, l.At)
 		if err != nil {
 			return nil, false
 		}
@@ -85,7 +85,7 @@ const maxCacheMisses = 2
 
 // readCached adds the rows of keys from the row cache. It returns false if that lacks too many, or has one that is too new. Without keys
 // it returns false unless the spans are known to be empty.
-func (s *Leaseholder) readCached(l *protocol.ReadView, spans []meta.Span, keys []string, found *LocalRows) bool {
+func (s *Leaseholder) readCached(ctx context.Context, l *protocol.ReadView, spans []meta.Span, keys []string, found *LocalRows) bool {
 	if keys == nil && !s.store.KnowsEmpty(spans) || s.store.Provisional(l.Txn) != nil { // see readerAs
 		return false
 	}
@@ -100,7 +100,7 @@ func (s *Leaseholder) readCached(l *protocol.ReadView, spans []meta.Span, keys [
 			if misses++; misses > maxCacheMisses {
 				return false
 			}
-			if v, ok, err = s.store.Newest(key, buf[:0]); err != nil || !ok {
+			if v, ok, err = s.store.NewestFor(ctx, key, buf[:0]); err != nil || !ok {
 				return false
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/account"
 )
 
 // A new leaseholder that must assume reads ahead of its clock can write above them at once. But such timestamps spread to all clocks, and
@@ -42,6 +43,7 @@ func (s *Leaseholder) awaitWritable(ctx context.Context) error {
 		return nil
 	default: // fast path without select on ctx
 	}
+	defer account.Begin(ctx).End(account.Clock)
 	select {
 	case <-s.writable:
 		return nil
