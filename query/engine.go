@@ -114,6 +114,7 @@ type Engine struct {
 	// sessions lists the client sessions for pg_stat_activity, and statements holds the counters of pg_stat_statements.
 	sessions   *monitor.Sessions
 	statements monitor.Statements
+	nodes      *monitor.Nodes
 	hints      forward.Hints
 	checker    *consistency.Checker
 }
@@ -171,6 +172,7 @@ func New(n *cluster.Node, c *txn.Client, o Options) (*Engine, error) {
 	e.runner.ServeRowIDs()
 	e.sequences.ServeLoans()
 	e.statements.Serve(e.runner)
+	e.nodes = monitor.NewNodes(e.runner)
 	e.checker = consistency.New(e.runner, parentKey)
 	c.OnForward(e.serveForwarded)
 	if o.Tended {

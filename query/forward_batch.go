@@ -8,6 +8,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/ddl"
 	"github.com/phantomdb/phantomdb/query/internal/forward"
@@ -118,6 +119,9 @@ func (s *Session) ForwardPipeline(ctx context.Context, n int, statements iter.Se
 // forwardSteps forwards a batch if it can and should, and reports whether it has.
 func (f *forwarding) forwardSteps(ctx context.Context, all iter.Seq[workStep]) bool {
 	s := f.session
+	ctx, _ = s.observed.metered(ctx)
+	began := time.Now()
+	s.observed.startAccount(began) // unless the batch leaves, its first statement continues this interval
 	steps, target := f.locateSteps(ctx, all)
 	if target.Verdict != forward.Leave {
 		return false
@@ -138,7 +142,8 @@ func (f *forwarding) forwardSteps(ctx context.Context, all iter.Seq[workStep]) b
 	s.observed.transaction++
 	done := len(reply.Results)
 	b := &forwardedBatch{reply: reply, steps: len(steps), failsInBlock: steps[0].kind == stepBegins && done > 0 && done < len(steps)-1}
-	f.batch = b
+	now := time.Now()
+	b.parts, f.batch = slices.Clone(s.observed.stopAccount(now.Sub(began), now, nil)), b
 	switch {
 	case reply.Err == nil:
 		s.observed.countTransactionEnd(nil, nil)
@@ -218,8 +223,32 @@ func (f *forwarding) dryRun(ctx context.Context, step *workStep, runsReads bool)
 type forwardedBatch struct {
 	reply       *forward.Reply
 	steps, next int
+	parts       account.Parts // of all steps
 	// failsInBlock is true if a statement between BEGIN and COMMIT has failed, so that the client expects a failed transaction block.
 	failsInBlock bool
+}
+
+// partsOf returns the share of a step that has succeeded in the time of the batch. The steps divide the locks by their waits for them, and
+// the work by the rest of their time. The last one has the commit, and the way to the leaseholder.
+func (b *forwardedBatch) partsOf(step int) (parts account.Parts) {
+	results := b.reply.Results
+	var allLocks, allWork time.Duration
+	for i := range results {
+		allLocks, allWork = allLocks+results[i].Cost.LockWait, allWork+max(results[i].Took-results[i].Cost.LockWait, 1)
+	}
+	own := &results[step]
+	for _, p := range b.parts {
+		switch {
+		case p.State == account.Locks && allLocks > 0:
+			p.Time = time.Duration(float64(p.Time) * float64(own.Cost.LockWait) / float64(allLocks))
+		case p.State == account.Running || p.State == account.StorageRead:
+			p.Time = time.Duration(float64(p.Time) * float64(max(own.Took-own.Cost.LockWait, 1)) / float64(allWork))
+		case step < len(results)-1:
+			continue
+		}
+		parts = parts.Add(p.State, p.Node, p.Time)
+	}
+	return parts
 }
 
 // replayStep returns the outcome of the next statement of a forwarded batch.
@@ -234,11 +263,14 @@ func (st *statement) replayStep(ctx context.Context) (*Result, error) {
 		done := &b.reply.Results[b.next]
 		b.next++
 		r := s.forwarding.deliverResult(done, st.preparedStmt)
-		s.observed.countCall(st, done.Took, done.Cost, r, nil)
+		s.observed.countCall(st, done.Took, done.Cost, b.partsOf(b.next-1), r, nil)
 		return r, nil
 	}
 	if s.forwarding.batch = nil; err == nil {
 		err = s.fail(s.forwarding.deliverEnd(ctx, b.reply))
+	}
+	if len(b.reply.Results) == 0 {
+		s.engine.statements.AddTime(nil, b.parts)
 	}
 	s.observed.logIfSlow(st, &monitor.Call{SQL: st.sql}, err) // a replay must not commit the steps before it
 	s.endStatement(ctx)

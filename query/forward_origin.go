@@ -177,7 +177,7 @@ func (s *Session) stopError() error {
 // keepCallInPlace is called before a session function with a name.
 func (s *Session) keepCallInPlace(name string) error {
 	switch name {
-	case function.Setval, function.CancelBackend, function.TerminateBackend, function.ResetStatements, function.ResetStatistics:
+	case function.Setval, function.CancelBackend, function.TerminateBackend, function.ResetStatements, function.ResetStatistics, function.CPUProfile:
 		return s.needsOrigin() // no rollback undoes them
 	case function.Sleep:
 		s.guest.dropSpares(hlc.Max)

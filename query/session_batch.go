@@ -125,7 +125,9 @@ func (s *Session) EndImplicitBlock(ctx context.Context) error {
 		s.settings.EndPending(true)
 		return nil
 	}
-	r, err := s.commitStatement(ctx, false)
+	var r *Result
+	var err error
+	s.observed.accountForLast(ctx, func(ctx context.Context) { r, err = s.commitStatement(ctx, false) })
 	s.observed.countTransactionEnd(r, err)
 	s.observed.markIdle(time.Now())
 	s.updateAdmission(err != nil && ctx.Err() != nil)

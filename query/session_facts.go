@@ -109,7 +109,7 @@ func (s *Session) factValue(f system.Fact) value.Value {
 	case system.Channels:
 		return s.channelsFact()
 	case system.Activity, system.DatabaseStatistics, system.TableStatistics, system.IndexStatistics, system.StatementStatistics, system.StatementInfo,
-		system.Locks, system.Encryption, system.GSSAPI, system.Conflicts:
+		system.Locks, system.Encryption, system.GSSAPI, system.Conflicts, system.TimeStatistics, system.NodeStatistics:
 		return function.Table(s.statisticRows(f))
 	case system.Spare: // for the estimates of the first try: see statement.skipLocked
 		return value.NewInt(value.Int8, 0)
@@ -137,7 +137,8 @@ func (d *database) rowEstimatesFact() value.Value {
 func isOfOrigin(f system.Fact) bool {
 	switch f {
 	case system.Statements, system.Cursors, system.CopyProgress, system.IndexProgress, system.NodeStart, system.Activity, system.DatabaseStatistics,
-		system.TableStatistics, system.IndexStatistics, system.StatementStatistics, system.StatementInfo, system.Locks, system.Encryption, system.GSSAPI:
+		system.TableStatistics, system.IndexStatistics, system.StatementStatistics, system.StatementInfo, system.Locks, system.Encryption, system.GSSAPI,
+		system.TimeStatistics, system.NodeStatistics:
 		return true
 	}
 	return false

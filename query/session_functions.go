@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -87,12 +88,17 @@ func (s *Session) callForRow(ctx context.Context, name string, args []value.Valu
 		return s.engine.sessions.Signal(ctx, s.viewer(), name, uint32(int32(args[0].Int())), s.notice)
 	case function.ResetStatements, function.ResetStatistics:
 		return s.resetStatistics(ctx, name)
+	case function.CPUProfile:
+		s.grant.pause()
+		defer s.observed.omitFromAccount(time.Now()) // or observing a load would seem to be a part of it
+		return s.engine.nodes.CPUProfile(account.Without(ctx), s.viewer(), args[0].Int(), args[1].Float())
 	}
 	return s.sequences.call(ctx, name, args)
 }
 
 // sleep implements pg_sleep.
 func sleep(ctx context.Context, seconds float64) (value.Value, error) {
+	defer account.Begin(ctx).End(account.Clock)
 	timer := time.NewTimer(time.Duration(min(max(seconds, 0), float64(math.MaxInt64/2/time.Second)) * float64(time.Second)))
 	defer timer.Stop()
 	select {

@@ -2,30 +2,10 @@ package query
 
 import (
 	"context"
-	"reflect"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/query/internal/monitor"
 )
-
-// A sessionMeter measures the cost of a session's statements. A connection passes the same context for all of them, and so needs one.
-type sessionMeter struct {
-	cluster.Meter
-	parent, ctx context.Context //nolint:containedctx // ctx is parent with the meter
-}
-
-// metered returns the context in which the cost of the next statement is measured, and its meter.
-func (o *observedSession) metered(ctx context.Context) (context.Context, *cluster.Meter) {
-	if o.depth > 0 || o.session.guest != nil { // that of the outer statement, or of the request
-		return ctx, cluster.MeterOf(ctx)
-	}
-	m := o.meter
-	if m == nil || !reflect.TypeOf(ctx).Comparable() || m.parent != ctx {
-		m = &sessionMeter{parent: ctx}
-		m.ctx, o.meter = m.Attach(ctx), m
-	}
-	return m.ctx, &m.Meter
-}
 
 // countRetry records that the statement runs again after a conflict.
 func countRetry(ctx context.Context) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
@@ -52,7 +53,7 @@ func (o *observedSession) markIdle(now time.Time) {
 	o.activity.MarkIdle(state, began, s.settings.Now(), now)
 }
 
-// countStatement adds a statement that has ended to the counters of its database, and to pg_stat_statements if it
+// countStatement adds a statement that has ended to the counters of its database, to the account, and to pg_stat_statements if it
 // succeeded. It marks the session as idle unless a COPY follows.
 func (o *observedSession) countStatement(st *statement, began time.Time, cost cluster.Cost, r *Result, err error) {
 	now := time.Now()
@@ -62,11 +63,12 @@ func (o *observedSession) countStatement(st *statement, began time.Time, cost cl
 	if o.session.block.tx == nil {
 		o.countTransactionEnd(r, err)
 	}
-	o.countCall(st, now.Sub(began), cost, r, err)
+	took := now.Sub(began)
+	o.countCall(st, took, cost, o.stopAccount(took, now, r), r, err)
 }
 
 // countCall counts a statement, and logs it if it is slow. The origin counts those of forwarded work, like its transaction.
-func (o *observedSession) countCall(st *statement, took time.Duration, cost cluster.Cost, r *Result, err error) {
+func (o *observedSession) countCall(st *statement, took time.Duration, cost cluster.Cost, parts account.Parts, r *Result, err error) {
 	s := o.session
 	if s.guest != nil {
 		return
@@ -75,11 +77,10 @@ func (o *observedSession) countCall(st *statement, took time.Duration, cost clus
 	if r != nil {
 		rows = max(len(r.Rows), r.Changed)
 	}
-	call := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Took: took, Rows: rows, Cost: cost}
+	call := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Took: took, Rows: rows, Cost: cost, Parts: parts, HasFailed: err != nil}
 	o.logIfSlow(st, &call, err)
-	if s.db.counters.AddReturned(rows); err == nil {
-		o.key = s.engine.statements.Count(call, o.key)
-	}
+	s.db.counters.AddReturned(rows)
+	o.account.last, o.key = s.engine.statements.Count(&call, o.key)
 }
 
 // countTransactionEnd counts a commit or a rollback, by the outcome of the statement that has ended a transaction.
@@ -128,6 +129,18 @@ func (s *Session) statisticRows(f system.Fact) [][]value.Value {
 		rows, err := s.engine.statements.Rows(context.Background(), s.engine.runner, v)
 		if err != nil {
 			s.notice(sqlstate.New(sqlstate.Warning, "some calls are not counted: %w", err))
+		}
+		return rows
+	case system.TimeStatistics:
+		rows, err := s.engine.statements.TimeRows(context.Background(), s.engine.runner, v)
+		if err != nil {
+			s.notice(sqlstate.New(sqlstate.Warning, "some calls are not counted: %w", err))
+		}
+		return rows
+	case system.NodeStatistics:
+		rows, err := s.engine.nodes.Rows(context.Background())
+		if err != nil {
+			s.notice(sqlstate.New(sqlstate.Warning, "some nodes are not shown: %w", err))
 		}
 		return rows
 	case system.StatementInfo:
@@ -179,8 +192,9 @@ type observedSession struct {
 	changes     monitor.PendingChanges
 	key         []byte        // the buffer for a statement's key in pg_stat_statements
 	meter       *sessionMeter // nil before the first statement
-	depth       int           // of the running statement; EXECUTE runs one inside itself
-	transaction uint64        // counts the transactions, for the log
+	account     sessionAccount
+	depth       int    // of the running statement; EXECUTE runs one inside itself
+	transaction uint64 // counts the transactions, for the log
 }
 
 // OnCancel makes pg_cancel_backend call cancel to end the session's statement. It must be called before the first statement.

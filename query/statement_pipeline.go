@@ -60,6 +60,7 @@ func (st *statement) runForClient(ctx context.Context) (*Result, error) {
 		return nil, s.fail(err)
 	}
 	began, before := time.Now(), meter.Cost()
+	s.observed.startAccount(began)
 	s.observed.activity.MarkActive(st.sql, s.settings.Now(), began)
 	s.calls.cache = nil // a COPY leaves one
 	r, err := st.runObserved(s.locks.WithLease(ctx), began)

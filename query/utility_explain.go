@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/ddl"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
@@ -80,7 +81,8 @@ var explainColumns = []plan.Output{{Name: "QUERY PLAN", Type: value.Type{Kind: v
 
 // An explainedRun is what a statement has taken, without its commit. It is zero unless the statement has run.
 type explainedRun struct {
-	took time.Duration
+	parts account.Parts
+	took  time.Duration
 	cluster.Cost
 }
 
@@ -144,9 +146,9 @@ func (x *explanation) begin(ctx context.Context, s *Session) (end func()) {
 		x.nested = nestedPlans{role: s.identity.ContextRole(), isSuperuser: s.requireSuperuser(ctx, "see all plans") == nil}
 		s.nestedPlans = &x.nested
 	}
-	began, before := time.Now(), meter.Cost()
+	began, before, parts := time.Now(), meter.Cost(), account.Of(ctx).Measure()
 	return func() {
-		x.run, x.isRunning = explainedRun{time.Since(began), meter.Cost().Minus(before)}, false
+		x.run, x.isRunning = explainedRun{parts(), time.Since(began), meter.Cost().Minus(before)}, false
 		s.nestedPlans = around
 	}
 }

@@ -15,6 +15,7 @@ const (
 	BlockingBackends = "pg_blocking_pids"
 	ResetStatements  = "pg_stat_statements_reset"
 	ResetStatistics  = "pg_stat_reset"
+	CPUProfile       = "phantom_cpu_profile"
 )
 
 // sizeFunctions return the size of something on disk. They are volatile because the session computes them. Without a session they
@@ -49,5 +50,6 @@ var monitoringFunctions = []Scalar{
 	{Name: BlockingBackends, Args: kind{value.Int4}, Result: value.Array, Element: value.Int4, Volatile: true, Session: true},
 	{Name: ResetStatements, Result: text, OID: typeVoid, Volatile: true, Session: true},
 	{Name: ResetStatistics, Result: text, OID: typeVoid, Volatile: true, Session: true},
+	{Name: CPUProfile, Args: kind{value.Int8, value.Float8}, Result: value.Bytea, Volatile: true, Session: true},
 	{Name: "pg_export_snapshot", Result: text, Volatile: true, Session: true},
 }

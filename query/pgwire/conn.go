@@ -15,6 +15,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -43,6 +44,8 @@ type conn struct {
 
 	terminated atomic.Bool // terminate was called
 	notified   atomic.Bool // notify was called
+
+	metered context.Context //nolint:containedctx // ctx with the session's meter; nil before its first statement
 
 	// peerTimer calls watchPeer periodically while statements run. It stops itself, so that a statement need not reset it.
 	peerTimer *time.Timer
@@ -95,10 +98,27 @@ func (n countingConn) Read(b []byte) (int, error) {
 			return 0, os.ErrDeadlineExceeded
 		}
 	}
-	got, err := n.Conn.Read(b)
+	got, err := n.read(b)
 	n.c.s.stats.in.Add(uint64(got))
 	return got, err
 }
+
+// read reads a request, or more data of the running statement.
+func (n countingConn) read(b []byte) (int, error) {
+	c := n.c
+	if c.busy && c.metered != nil { // only this goroutine changes the two
+		defer account.Begin(c.metered).End(account.Client)
+		return n.Conn.Read(b)
+	}
+	got, err := n.Conn.Read(b)
+	if got > 0 && c.session != nil {
+		c.session.BeginRequest(lastRead(c.net))
+	}
+	return got, err
+}
+
+// largeWriteBytes is the size from which a write is timed. A smaller one fits into the socket's buffer, unless a large one has filled that.
+const largeWriteBytes = 8 << 10
 
 // Write writes b within the write timeout, if there is one, and adds the bytes to the server's statistics.
 func (n countingConn) Write(b []byte) (int, error) {
@@ -106,6 +126,9 @@ func (n countingConn) Write(b []byte) (int, error) {
 		if err := n.SetWriteDeadline(time.Now().Add(n.c.writeTimeout)); err != nil {
 			return 0, err
 		}
+	}
+	if len(b) >= largeWriteBytes && n.c.metered != nil {
+		defer account.Begin(n.c.metered).End(account.Client)
 	}
 	put, err := n.Conn.Write(b)
 	n.c.s.stats.out.Add(uint64(put))
@@ -286,6 +309,7 @@ func (c *conn) readyForQuery() error {
 	if err := c.out.flush(); err != nil {
 		return err
 	}
+	c.session.EndRequest()
 	if c.readTimeout = c.idleTimeout; state != query.Idle {
 		c.readTimeout = c.idleInTxnTimeout
 	} else if c.s.draining.Load() {
@@ -337,7 +361,10 @@ func (c *conn) beginStatement() context.Context {
 	if c.sameStatement = false; !c.watching {
 		c.setPeerTimer()
 	}
-	return c.ctx
+	if c.metered == nil {
+		c.metered = c.session.Metered(c.ctx)
+	}
+	return c.metered
 }
 
 // setPeerTimer has watchPeer called for the running statement. The caller holds mu.
@@ -385,6 +412,7 @@ func (c *conn) endCancellation() {
 	c.busy = false
 	if c.ctx.Err() != nil {
 		c.ctx, c.cancel = context.WithCancel(c.s.ctx)
+		c.metered = nil
 		_ = c.wire.SetReadDeadline(time.Time{}) // resets the deadline of interruptRead; if this fails, so does the next read
 	}
 }

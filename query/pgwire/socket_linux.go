@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"syscall"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -34,9 +35,11 @@ type socket struct {
 	// The arguments of recvmsg.
 	header  unix.Msghdr
 	vector  unix.Iovec
-	control struct {
-		unix.Cmsghdr
-		left int32 // TCP_INQ: the bytes that remain, or 1 before the end of the stream
+	control struct { // the kernel writes the two messages in this order, and omits the first for data without a timestamp
+		first   unix.Cmsghdr
+		arrived unix.Timespec // SO_TIMESTAMPNS: of the last data that was read
+		second  unix.Cmsghdr
+		left    int32 // TCP_INQ: the bytes that remain, or 1 before the end of the stream
 	}
 }
 
@@ -51,6 +54,7 @@ func withSocket(n net.Conn) net.Conn {
 	if s.raw, err = tcp.SyscallConn(); err == nil {
 		err = s.raw.Control(func(fd uintptr) {
 			s.fd, unsupported = fd, unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_INQ, 1)
+			_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, 1) // without it no read has a timestamp
 		})
 	}
 	if err != nil || unsupported != nil { // TCP_INQ needs Linux 4.18
@@ -122,11 +126,26 @@ func (s *socket) receive(b []byte) (int, syscall.Errno) {
 	s.vector.SetLen(len(b))
 	s.header.SetIovlen(1)
 	s.header.SetControllen(int(unsafe.Sizeof(s.control)))
-	s.control.left = 1
+	s.control.first.Level, s.control.left = 0, 1
 	n, _, errno := unix.RawSyscall(unix.SYS_RECVMSG, s.fd, uintptr(unsafe.Pointer(&s.header)), 0)
 	s.vector.Base = nil
+	if c := &s.control; c.first.Level != unix.SOL_SOCKET {
+		if c.first.Level == unix.IPPROTO_TCP {
+			c.left = *(*int32)(unsafe.Pointer(&c.arrived))
+		}
+		c.arrived = unix.Timespec{}
+	}
 	s.drained, s.answered = errno == 0 && n > 0 && s.control.left == 0, false
 	return int(n), errno
+}
+
+// lastRead returns when the data of a read that has just returned has arrived, and the present time.
+func lastRead(n net.Conn) (arrived, now time.Time) {
+	now = time.Now()
+	if s, ok := n.(*socket); ok && s.control.arrived.Sec != 0 {
+		return now.Add(min(0, time.Duration(s.control.arrived.Nano()-now.UnixNano()))), now
+	}
+	return now, now
 }
 
 // Write writes what fits into the socket's buffer at once, and waits for the rest as package net does.

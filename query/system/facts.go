@@ -66,6 +66,9 @@ const (
 	ClientAddress
 	// IndexStatistics are the rows of pg_stat_user_indexes.
 	IndexStatistics
+	// TimeStatistics and NodeStatistics are the rows of phantom_stat_time and phantom_stat_nodes.
+	TimeStatistics
+	NodeStatistics
 	// The other facts are the rows of relations about roles.
 	roleRows
 	userRows
@@ -114,7 +117,8 @@ func FactsWithoutSession(list []Fact) []value.Value {
 		case Databases:
 			values[i] = function.Table((&View{Roles: catalog.NewRoles()}).DatabaseRows([]*catalog.Database{{Name: Database}}))
 		case Set, Settings, Statements, Cursors, CopyProgress, IndexProgress,
-			Activity, DatabaseStatistics, TableStatistics, IndexStatistics, StatementStatistics, StatementInfo, Locks, Encryption, GSSAPI, Conflicts:
+			Activity, DatabaseStatistics, TableStatistics, IndexStatistics, StatementStatistics, StatementInfo, Locks, Encryption, GSSAPI, Conflicts,
+			TimeStatistics, NodeStatistics:
 			values[i] = function.Table(nil)
 		case TimeZones:
 			values[i] = function.Table(TimeZoneRows(time.Now()))
@@ -169,6 +173,7 @@ var relationFacts = map[string]Fact{
 	Catalog + ".pg_stat_user_tables": TableStatistics, Catalog + ".pg_stat_all_tables": TableStatistics,
 	Catalog + ".pg_stat_user_indexes": IndexStatistics, Catalog + ".pg_stat_all_indexes": IndexStatistics,
 	Catalog + ".pg_stat_statements": StatementStatistics, Catalog + ".pg_stat_statements_info": StatementInfo,
+	Catalog + ".phantom_stat_time": TimeStatistics, Catalog + ".phantom_stat_nodes": NodeStatistics,
 	Catalog + ".pg_database": Databases, Catalog + ".pg_stat_progress_copy": CopyProgress, Catalog + ".pg_stat_progress_create_index": IndexProgress,
 	Catalog + ".pg_roles": roleRows, Catalog + ".pg_user": userRows, Catalog + ".pg_group": groupRows, Catalog + ".pg_auth_members": memberRows,
 	Catalog + ".pg_authid": secretRows, Catalog + ".pg_shadow": shadowRows, Catalog + ".pg_db_role_setting": roleSettingRows,

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -209,6 +210,7 @@ func (q *Queue) Acquire(ctx context.Context, g *Grant, r Request, timeout time.D
 
 // await waits for a channel. It returns the cause of ctx, or after a timeout other than 0 the error of refuse.
 func await(ctx context.Context, done <-chan struct{}, timeout time.Duration, refuse func() error) error {
+	defer account.Begin(ctx).End(account.Admission)
 	var expired <-chan time.Time
 	if timeout > 0 {
 		t := time.NewTimer(timeout)

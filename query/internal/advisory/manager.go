@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
@@ -265,10 +266,14 @@ func (l *Locks) request(ctx context.Context, name Name, wait bool) (granted bool
 		if granted || err != nil || !wait {
 			return granted, err
 		}
+		pause := account.Begin(ctx)
 		select {
 		case <-signal:
 		case <-time.After(pollInterval):
 		case <-ctx.Done():
+		}
+		pause.End(account.Locks)
+		if ctx.Err() != nil {
 			return false, context.Cause(ctx)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
@@ -133,6 +134,7 @@ func (d *Database) AwaitWritersBriefly(ctx context.Context, tx *txn.Tx, tables [
 
 // pollWriters polls all nodes for the transactions that have begun up to a timestamp, while waits is true for the answer.
 func (d *Database) pollWriters(ctx context.Context, subject string, at hlc.Timestamp, tables []uint32, waits func(answer hlc.Timestamp, patient bool) bool) error {
+	defer account.Begin(ctx).End(account.Locks)
 	began := time.Now()
 	subject += fmt.Sprintf("%x", d.Root().ID())
 	for _, id := range tables[:min(len(tables), maxPolledTables)] {

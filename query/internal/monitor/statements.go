@@ -12,6 +12,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -28,10 +29,12 @@ const (
 // Statements counts the statements of a node for pg_stat_statements. Those that differ only in their constants are one.
 type Statements struct {
 	mu    sync.RWMutex
-	byKey map[string]*statementCount // by user, database and parse.Scanner.Text
+	byKey map[string]*StatementCount // by user, database and parse.Scanner.Text
 	reset time.Time
 	// evicted counts how often the least used statements were removed.
 	evicted int
+	// unlisted has the time of the statements that have no entry, or no longer.
+	unlisted StatementCount
 }
 
 // A statementID identifies a statement on all nodes.
@@ -48,10 +51,12 @@ type statementReport struct {
 	callSums
 }
 
-// A statementCount counts the calls of a statement.
-type statementCount struct {
-	mu sync.Mutex // guards callSums
+// A StatementCount counts the calls of a statement.
+type StatementCount struct {
+	mu sync.Mutex // guards callSums, runs and parts
 	statementReport
+	runs  int64 // the calls in parts, which include those that have failed
+	parts account.Parts
 }
 
 // callSums describe some calls.
@@ -86,19 +91,20 @@ type Call struct {
 	Took     time.Duration
 	Rows     int
 	Cost     cluster.Cost
+	Parts    account.Parts
+	// HasFailed keeps the call out of pg_stat_statements, but not out of the account.
+	HasFailed bool
 }
 
-// Count adds a successful call of a statement, unless its query string is empty, cannot be scanned or exceeds maxStatementText. key is a buffer
-// for the key, which is returned.
-func (c *Statements) Count(call Call, key []byte) []byte {
-	if !call.Scan.Scanned(call.SQL) { // other statements were run for this one, or it ended before its scan
-		if err := call.Scan.Scan(call.SQL); err != nil {
-			return key
-		}
-	}
+// Count adds a call to its statement, and returns the entry of that. There is none if the query string is empty, cannot be scanned or exceeds
+// maxStatementText. key is a buffer for the key, which is returned.
+func (c *Statements) Count(call *Call, key []byte) (*StatementCount, []byte) {
+	// Other statements may have run for this one, or it has ended before its scan.
+	isScanned := call.Scan.Scanned(call.SQL) || (!call.HasFailed && call.Scan.Scan(call.SQL) == nil)
 	text := call.Scan.Text()
-	if len(text) == 0 || len(text) > maxStatementText {
-		return key
+	if !isScanned || len(text) == 0 || len(text) > maxStatementText {
+		c.AddTime(nil, call.Parts)
+		return nil, key
 	}
 	key = strconv.AppendUint(key[:0], uint64(call.Login), 36)
 	key = append(append(append(key, 0), call.Database...), 0)
@@ -106,18 +112,30 @@ func (c *Statements) Count(call Call, key []byte) []byte {
 	c.mu.RLock()
 	entry := c.byKey[string(key)]
 	c.mu.RUnlock()
-	if entry == nil {
+	if entry == nil && call.HasFailed && call.Parts.Total() < minListedFailure {
+		c.AddTime(nil, call.Parts)
+		return nil, key
+	} else if entry == nil {
 		entry = c.countersFor(call, string(key))
 	}
 	entry.mu.Lock()
 	defer entry.mu.Unlock()
-	entry.merge(&callSums{Calls: 1, Rows: int64(call.Rows), Total: call.Took, Min: call.Took, Max: call.Took, Cost: call.Cost})
-	return key
+	if entry.parts = entry.parts.AddAll(call.Parts); len(call.Parts) > 0 {
+		entry.runs++
+	}
+	if !call.HasFailed {
+		entry.merge(&callSums{Calls: 1, Rows: int64(call.Rows), Total: call.Took, Min: call.Took, Max: call.Took, Cost: call.Cost})
+	}
+	return entry, key
 }
 
+// minListedFailure is the time from which a statement that has only failed gets an entry. So a lock timeout has one, and a typing error,
+// which may have a password in any place, has none.
+const minListedFailure = 50 * time.Millisecond
+
 // countersFor returns the counters for a key. It creates them if they are new, and evicts others if there are too many.
-func (c *Statements) countersFor(call Call, key string) *statementCount {
-	entry := &statementCount{statementReport: statementReport{
+func (c *Statements) countersFor(call *Call, key string) *StatementCount {
+	entry := &StatementCount{statementReport: statementReport{
 		statementID: statementID{call.Login, call.Database, int64(xxhash.Sum64(call.Scan.Text()))}, Shown: normalizedSQL(call.SQL, call.Scan),
 	}}
 	c.mu.Lock()
@@ -126,7 +144,7 @@ func (c *Statements) countersFor(call Call, key string) *statementCount {
 		return known
 	}
 	if c.byKey == nil {
-		c.byKey = map[string]*statementCount{}
+		c.byKey = map[string]*StatementCount{}
 	}
 	if len(c.byKey) >= maxStatementStatistics {
 		c.evict()
@@ -147,6 +165,7 @@ func (c *Statements) evict() {
 	}
 	sorting.Func(all, func(a, b ranked) int { return cmp.Compare(a.calls, b.calls) })
 	for _, rare := range all[:len(all)/20] {
+		c.unlist(c.byKey[rare.key])
 		delete(c.byKey, rare.key)
 	}
 	c.evicted++
@@ -156,10 +175,13 @@ func (c *Statements) evict() {
 func (c *Statements) clear() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	for _, entry := range c.byKey {
+		c.unlist(entry)
+	}
 	c.byKey, c.reset, c.evicted = nil, time.Now(), 0
 }
 
-func (o *statementCount) callCount() int64 {
+func (o *StatementCount) callCount() int64 {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.Calls
@@ -187,7 +209,7 @@ func (c *Statements) report() []statementReport {
 	list := make([]statementReport, 0, len(entries))
 	for _, o := range entries {
 		o.mu.Lock()
-		if o.Calls > 0 { // otherwise Count is about to add the first
+		if o.Calls > 0 { // otherwise it has only failed, or Count is about to add the first
 			list = append(list, o.statementReport)
 		}
 		o.mu.Unlock()

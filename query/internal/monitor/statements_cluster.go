@@ -23,6 +23,7 @@ const (
 // Serve makes the node answer the others.
 func (c *Statements) Serve(r *runner.Runner) {
 	statementsTopic.Handle(r, func(context.Context, struct{}) ([]statementReport, error) { return c.report(), nil })
+	timesTopic.Handle(r, func(context.Context, struct{}) (nodeTimes, error) { return c.nodeTimes(r), nil })
 	resetTopic.Handle(r, func(context.Context, struct{}) (struct{}, error) {
 		c.clear()
 		return struct{}{}, nil
@@ -68,7 +69,7 @@ func (c *Statements) Rows(ctx context.Context, r *runner.Runner, v Viewer) (_ []
 // row returns the statement's row of pg_stat_statements.
 func (s *statementReport) row(v Viewer) map[string]any {
 	r := map[string]any{
-		"userid": cmp.Or(s.Login, catalog.FirstRole), "dbid": v.DatabaseOID(s.Database), "toplevel": true, "query": "<insufficient privilege>",
+		"userid": cmp.Or(s.Login, catalog.FirstRole), "dbid": v.DatabaseOID(s.Database), "toplevel": true, "query": hiddenQuery,
 		"calls": s.Calls, "rows": s.Rows, "total_exec_time": milliseconds(s.Total), "min_exec_time": milliseconds(s.Min),
 		"max_exec_time": milliseconds(s.Max), "mean_exec_time": s.mean(), "stddev_exec_time": math.Sqrt(s.Squares / float64(s.Calls)),
 		"round_trips": s.Cost.RoundTrips, "retries": s.Cost.Retries, "lock_waits": s.Cost.LockWaits, "lock_wait_time": milliseconds(s.Cost.LockWait),

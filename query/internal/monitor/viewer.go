@@ -23,12 +23,17 @@ const (
 
 // hasPrivilegesOf reports whether the viewer has the privileges of the role with the OID login, or of a built-in role.
 func (v Viewer) hasPrivilegesOf(login uint32, builtIn string) bool {
+	return v.isMemberOf(builtIn) || v.Authority.Has[cmp.Or(login, catalog.FirstRole)]
+}
+
+// isMemberOf reports whether the viewer has the privileges of a built-in role.
+func (v Viewer) isMemberOf(builtIn string) bool {
 	a := v.Authority
 	if a == nil || a.Super {
 		return true
 	}
 	role := a.Roles.Find(builtIn)
-	return a.Has[cmp.Or(login, catalog.FirstRole)] || role != nil && a.Has[role.OID]
+	return role != nil && a.Has[role.OID]
 }
 
 // maySee reports whether the viewer may see the statements of a session with a login.

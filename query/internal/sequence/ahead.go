@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -109,6 +110,7 @@ func (k *block) awaitRenewal(ctx context.Context) error {
 	if k.renewed == nil {
 		return nil
 	}
+	defer account.Begin(ctx).End(account.Locks)
 	select {
 	case r := <-k.renewed:
 		k.applyRenewal(r)

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -130,8 +131,10 @@ func (c *Cache) lock(ctx context.Context, key string) (*block, error) {
 	for {
 		k := c.blockFor(key)
 		if !k.tryLock() { // ctx.Done allocates
+			wait := account.Begin(ctx)
 			select {
 			case k.locked <- struct{}{}:
+				wait.End(account.Locks)
 			case <-ctx.Done():
 				return nil, ctx.Err()
 			}

@@ -81,13 +81,13 @@ func AddDraw(list []Draw, oid int64, numbers []int64) []Draw {
 // A Loan records the numbers that a node lends to one piece of work. The zero value is empty. It is safe for concurrent use.
 type Loan struct {
 	mu       sync.Mutex
-	id       uint64    // guarded by mu; 0 unless it is open
-	expected []Draw    // guarded by mu
-	accounts []account // guarded by mu
+	id       uint64         // guarded by mu; 0 unless it is open
+	expected []Draw         // guarded by mu
+	accounts []sequenceLoan // guarded by mu
 }
 
-// An account is the part of a Loan for one sequence.
-type account struct {
+// A sequenceLoan is the part of a Loan for one sequence.
+type sequenceLoan struct {
 	spare     Spare // what Open hands out
 	increment int64
 	block     *block
@@ -103,16 +103,16 @@ type account struct {
 }
 
 // accountOf returns the account of a sequence, which it adds if necessary. The caller holds mu.
-func (l *Loan) accountOf(oid int64) *account {
-	i := slices.IndexFunc(l.accounts, func(a account) bool { return a.spare.Sequence == oid })
+func (l *Loan) accountOf(oid int64) *sequenceLoan {
+	i := slices.IndexFunc(l.accounts, func(a sequenceLoan) bool { return a.spare.Sequence == oid })
 	if i < 0 {
-		i, l.accounts = len(l.accounts), append(l.accounts, account{spare: Spare{Sequence: oid}})
+		i, l.accounts = len(l.accounts), append(l.accounts, sequenceLoan{spare: Spare{Sequence: oid}})
 	}
 	return &l.accounts[i]
 }
 
 // record adds numbers that were just taken from a locked block.
-func (a *account) record(b *block, root *catalog.Root, q *catalog.Sequence, list []int64, taken time.Time) {
+func (a *sequenceLoan) record(b *block, root *catalog.Root, q *catalog.Sequence, list []int64, taken time.Time) {
 	if a.block != b || a.epoch != b.epoch { // the earlier ones are revoked
 		a.block, a.epoch, a.increment, a.lent, a.spare.Numbers = b, b.epoch, q.Increment, numberRange{}, nil
 	}
@@ -129,7 +129,7 @@ func (a *account) record(b *block, root *catalog.Root, q *catalog.Sequence, list
 }
 
 // returnUnused gives the numbers after the last used one back to their block, unless that has given out later ones.
-func (a *account) returnUnused(used Draw) {
+func (a *sequenceLoan) returnUnused(used Draw) {
 	unused := a.lent
 	if unused.left == 0 || a.uncached != nil { // with CACHE 1 a block keeps no numbers
 		return

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/catalogedit"
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
@@ -196,6 +197,7 @@ func (o *opening) announce(ctx context.Context) error {
 // confirm asks the nodes again after the shard has granted the locks. A shard may release a writer's lock before the writer's node learns of
 // the commit. The holder keeps its locks for that long: otherwise the next writers would pass it each time.
 func (o *opening) confirm(ctx context.Context) error {
+	defer account.Begin(ctx).End(account.Locks)
 	for pause := time.Millisecond; ; pause *= 2 {
 		if err := o.announce(ctx); err != nil || !o.conflicts || pause > maxConfirmPause {
 			return err

@@ -58,13 +58,44 @@ func (r Reading) Times() (busy, all time.Duration, processors int) {
 
 // ProcessTime returns the CPU time of a process, and 0 if it has ended or the system is not Linux.
 func ProcessTime(pid int) time.Duration {
-	const user, system = 11, 12 // after the name, which may have spaces
-	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	f := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
-	if len(f) <= system {
+	return readProcess(pid).own
+}
+
+// FamilyTime returns the CPU time of the parent of a process and of all its children, also those that have ended. It is 0 unless the parent
+// has a name, which guards against the pid of another namespace.
+func FamilyTime(pid int, name string) time.Duration {
+	parent := readProcess(pid).parent
+	head := readProcess(parent)
+	if head.name != name {
 		return 0
 	}
-	return time.Duration(number(f[user])+number(f[system])) * tick
+	sum := head.own + head.ended
+	entries, _ := os.ReadDir("/proc") // the parent has been read there
+	for _, e := range entries {
+		if p := readProcess(int(number(e.Name()))); p.parent == parent {
+			sum += p.own
+		}
+	}
+	return sum
+}
+
+type process struct {
+	name       string
+	parent     int
+	own, ended time.Duration // its CPU time, and that of the children that it has waited for
+}
+
+// readProcess returns the zero process if there is none.
+func readProcess(pid int) process {
+	const parent, user, system, childUser, childSystem = 1, 11, 12, 13, 14 // after the name, which may have spaces
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	end := bytes.LastIndexByte(text, ')')
+	f := strings.Fields(string(text[end+1:]))
+	if end < 0 || len(f) <= childSystem {
+		return process{}
+	}
+	ticks := func(a, b int) time.Duration { return time.Duration(number(f[a])+number(f[b])) * tick }
+	return process{string(text[bytes.IndexByte(text, '(')+1 : end]), int(number(f[parent])), ticks(user, system), ticks(childUser, childSystem)}
 }
 
 // OthersSince returns the share of this process's GOMAXPROCS processors that other programs took since an earlier reading.

@@ -38,6 +38,7 @@ func (n *server) serveMetrics(w http.ResponseWriter, r *http.Request) {
 	}
 	n.exposeClock(e)
 	exposeSQL(e, n.sql.Stats())
+	n.exposeAccount(e)
 	waiting, queued, refused := n.node.Engine().Admission()
 	exposeScalars(e,
 		gauge("phantomdb_admission_waiting", "Statements that wait for memory, or for the turn of their transaction.", waiting),

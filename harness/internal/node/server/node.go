@@ -110,6 +110,7 @@ func (s *config) serve(ctx context.Context, c *cli.Console) (err error) {
 		work.Wait()
 		return errors.Join(err, n.node.Close())
 	}
+	n.node.Engine().ReportResources(n.readResources)
 	work.Go(func() { n.activity.recordPoints(background, n.readActivity) })
 	work.Go(func() { n.reloadOn(background, hangups) })
 	work.Go(func() { n.catchUp(background) })
