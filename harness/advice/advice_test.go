@@ -16,6 +16,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
+const module = "github.com/phantomdb/phantomdb"
+
 const head = "phantom-mode: quick\nphantom-fs: ext4\ngoos: linux\ngoarch: amd64\ncpu: c\npkg: " + module + "/consensus\n"
 
 // read returns the case of the first of some benchmark lines.

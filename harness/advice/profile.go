@@ -1,21 +1,15 @@
 package advice
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"math"
 	"os"
-	"slices"
-	"strings"
 
 	"github.com/google/pprof/profile"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 )
-
-// module begins the names of the project's functions.
-const module = "github.com/phantomdb/phantomdb"
 
 // A Profile has the functions that took most of a run's time.
 type Profile struct {
@@ -59,34 +53,16 @@ func ReadProfile(path string) (p *Profile, ok bool, err error) {
 	return p, p != nil, nil
 }
 
-// summarize charges the samples of a profile to functions. It returns nil if there are none. In
-// all profiles of the runtime except the heap profile, the first value of a sample is its count
-// and the last one its time. It ignores the harness's own waiting for the end of the run.
+// summarize returns nil if a profile has no samples.
 func summarize(raw *profile.Profile) *Profile {
-	p, by := &Profile{}, map[string]float64{}
-	waits := len(raw.SampleType) > 0 && raw.SampleType[len(raw.SampleType)-1].Type == "delay"
-	for _, s := range raw.Sample {
-		v := float64(s.Value[len(s.Value)-1])
-		stack := stackFunctions(s)
-		if isIdleCollector(stack) || waits && strings.HasPrefix(chargedFunction(stack), "harness.") {
-			continue
-		}
-		p.Samples += s.Value[0]
-		p.Total += v
-		by[chargedFunction(stack)] += v
-		if collectsGarbage(stack) {
-			p.Collector += v
-		}
-	}
-	if p.Total <= 0 {
+	sum := accounting.Summarize(raw)
+	if sum == nil {
 		return nil
 	}
-	p.Collector /= p.Total
-	for name, v := range by {
-		p.Top = append(p.Top, Function{name, v / p.Total})
+	p := &Profile{Total: sum.Total, Samples: sum.Samples, Collector: sum.Collector}
+	for _, f := range sum.Top {
+		p.Top = append(p.Top, Function(f))
 	}
-	sorting.Func(p.Top, func(a, b Function) int { return cmp.Or(-cmp.Compare(a.Share, b.Share), cmp.Compare(a.Name, b.Name)) })
-	p.Top = p.Top[:min(len(p.Top), MaxFunctions)]
 	return p
 }
 
@@ -94,42 +70,4 @@ func summarize(raw *profile.Profile) *Profile {
 // distribution below the sampled one.
 func (p *Profile) collectorShare() float64 {
 	return p.Collector - 2*math.Sqrt(p.Collector*(1-p.Collector)/float64(max(p.Samples, 1)))
-}
-
-// stackFunctions returns the function names of a stack, innermost first.
-func stackFunctions(s *profile.Sample) (names []string) {
-	for _, l := range s.Location {
-		for _, line := range l.Line {
-			if line.Function != nil {
-				names = append(names, line.Function.Name)
-			}
-		}
-	}
-	return names
-}
-
-// chargedFunction returns the innermost function of this project, because that is the one to change. If there
-// is none it returns the outermost function, which identifies the goroutine.
-func chargedFunction(stack []string) string {
-	for _, name := range stack {
-		if rest, ok := strings.CutPrefix(name, module); ok {
-			return strings.TrimPrefix(rest, "/")
-		}
-	}
-	if len(stack) == 0 {
-		return "?"
-	}
-	return stack[len(stack)-1]
-}
-
-// collectsGarbage reports whether a stack is garbage collection that takes time from the program.
-func collectsGarbage(stack []string) bool {
-	return slices.ContainsFunc(stack, func(f string) bool {
-		return f == "runtime.gcBgMarkWorker" || f == "runtime.gcAssistAlloc" || f == "runtime.bgsweep"
-	})
-}
-
-// isIdleCollector reports whether a stack is a garbage collection worker that only uses idle processors.
-func isIdleCollector(stack []string) bool {
-	return slices.Contains(stack, "runtime.gcDrainMarkWorkerIdle")
 }

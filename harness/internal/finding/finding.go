@@ -13,6 +13,7 @@ type Finding struct {
 	Summary  string // "" if an earlier finding has named the cause
 	Evidence []string
 	Next     string
+	Gain     string // what the next step can bring; "" if that is unknown
 	Test     Test
 	Share    float64 // of the time that it explains; 0 if that is unknown
 }
@@ -60,6 +61,7 @@ func Rows(all []Finding, steps int) (rows []Row) {
 		if f.Summary != "" {
 			add("next step", next)
 		}
+		add("gain", f.Gain)
 		add("test", f.Test.Command)
 		add("expect", f.Test.Expect)
 	}

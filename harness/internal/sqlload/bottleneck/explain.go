@@ -42,9 +42,6 @@ func (o *Observer) explainSlowest(ctx context.Context, e *Evidence) (plans []Pla
 		p := Plan{Statement: s}
 		if i := slices.IndexFunc(traced, isSame); i >= 0 {
 			p.Problems = schema.Diagnose(&traced[i])
-			for _, x := range traced[i].Executions {
-				p.Alone += x.Took / time.Duration(len(traced[i].Executions))
-			}
 		}
 		plans = append(plans, p)
 	}

@@ -1,12 +1,11 @@
 package bottleneck
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/finding"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
@@ -19,7 +18,7 @@ func (e *Evidence) firstProblem(kind diagnosis.Kind, matters func(*Plan, diagnos
 			if p.Kind != kind || matters != nil && !matters(&plan, p) {
 				continue
 			}
-			f := &finding.Finding{Kind: string(kind), Evidence: []string{e.describe(&plan.Statement)}, Share: e.shareOf(&plan.Statement)}
+			f := &finding.Finding{Kind: string(kind), Evidence: []string{e.describe(&plan.Statement)}, Share: e.workShareOf(&plan.Statement, kind)}
 			for _, clause := range p.Evidence {
 				f.Evidence = append(f.Evidence, errorkinds.Printable(clause))
 			}
@@ -30,6 +29,23 @@ func (e *Evidence) firstProblem(kind diagnosis.Kind, matters func(*Plan, diagnos
 		}
 	}
 	return nil, diagnosis.Problem{}
+}
+
+// workShareOf returns the share of all time that a better plan for a statement could save: that of its work, without its commit and locks.
+func (e *Evidence) workShareOf(s *statementtimes.Statement, problem diagnosis.Kind) float64 {
+	if e.Account == nil {
+		return e.shareOf(s)
+	}
+	work := []accounting.State{accounting.Running, accounting.CPUWait, accounting.StorageRead, accounting.Admission}
+	if problem == diagnosis.ShardKey {
+		work = append(work, accounting.OtherNodes)
+	}
+	name := e.statementNames().of(s.Example.SQL)
+	own := accounting.Account{Parts: slices.DeleteFunc(slices.Clone(e.Account.Parts), func(p accounting.Part) bool { return p.Statement != name })}
+	if len(own.Parts) == 0 { // no sample has met it
+		return e.shareOf(s)
+	}
+	return e.shareOf(s) * own.ShareOf(work...)
 }
 
 func isLargeScan(p diagnosis.Problem) bool {
@@ -92,28 +108,4 @@ func spill(e *Evidence) *finding.Finding {
 		f.Test = finding.Test{Options: fmt.Sprintf("-c work_mem=%.0fMB", 3*p.SpilledBytes/(1<<20)+4), Flags: []string{"-r"}, Expect: "the statement is faster"}
 	}
 	return f
-}
-
-// roundTrips finds transactions that wait for other nodes again and again. It leaves busy CPUs to their own rule.
-func roundTrips(e *Evidence) *finding.Finding {
-	tripsOf := func(s statementtimes.Statement) float64 {
-		return e.RoundTrips[s.Key] * float64(s.Count) / float64(e.Transactions)
-	}
-	all := 0.0
-	for _, s := range e.Statements {
-		all += tripsOf(s)
-	}
-	if all < manyTrips || e.localBusyShare() >= busyShare || e.highest(func(n Node) float64 { return n.MachineShare }).MachineShare >= busyShare {
-		return nil
-	}
-	most := slices.MaxFunc(e.Statements, func(a, b statementtimes.Statement) int { return cmp.Compare(tripsOf(a), tripsOf(b)) })
-	return &finding.Finding{
-		Kind: "round-trips", Summary: "Transactions wait for other nodes many times.",
-		Evidence: []string{
-			fmt.Sprintf("a transaction takes %s round trips between nodes", textfmt.Digits(all, 2)),
-			fmt.Sprintf("most are in %s, %s each: %s", cmp.Or(most.Place(), "one statement"), textfmt.Digits(e.RoundTrips[most.Key], 2), most.Short(shownCharacters)),
-		},
-		Next: "Send each transaction as one statement, function call or pipeline, which runs at the leaseholder of its rows.",
-		Test: finding.Test{Flags: append(closedLoop(1), "-r"), Expect: "one client has about the same latency"},
-	}
 }

@@ -7,18 +7,20 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-// atLimit returns the evidence of ten busy clients, with no sign of a cause.
-func atLimit() *Evidence {
-	s := statementtimes.Statement{Key: statementtimes.Key{Text: "select 1"}, Count: 1000, Total: 100 * time.Second}
+// atLimit returns the evidence of ten busy clients, whose statement spends its time in a state.
+func atLimit(state accounting.State) *Evidence {
+	s := statementtimes.Statement{Key: statementtimes.Key{Text: "select 1"}, Example: statementtimes.Example{SQL: "select 1"}, Count: 1000, Total: 100 * time.Second}
 	return &Evidence{
-		Load: Load{Clients: 10, Elapsed: 10 * time.Second, Transactions: 1000, Statements: []statementtimes.Statement{s}, IsAtLimit: true, IsPostgreSQL: true},
-		CPUs: 4, Plans: []Plan{{Statement: s}},
+		Load:      Load{Clients: 10, Elapsed: 10 * time.Second, Transactions: 1000, Statements: []statementtimes.Statement{s}, IsAtLimit: true},
+		Generator: accounting.Node{CPUs: 4, MachineCPUs: 4}, Plans: []Plan{{Statement: s}},
+		Account: &accounting.Account{Operations: 1000, Parts: []accounting.Part{{Statement: "select 1", State: state, Node: 2, Time: s.Total}}},
 	}
 }
 
@@ -30,41 +32,42 @@ func problemOf(kind diagnosis.Kind) diagnosis.Problem {
 	return diagnosis.Problem{Kind: kind, Table: "t", Fixes: []diagnosis.Fix{{Analyze: true}}}
 }
 
-func TestRules(t *testing.T) {
+func TestFirstFinding(t *testing.T) {
+	running, locks := accounting.Running, accounting.Locks
 	for i, x := range []struct {
 		want  string
+		state accounting.State
 		plant func(*Evidence)
 	}{
-		{"clients", func(*Evidence) {}},
-		{"generator", func(e *Evidence) { e.GeneratorCPUs, e.Waits.RowLocks = 3.5, 100 }},
-		{"generator", func(e *Evidence) { e.Late, e.IsAtLimit = "late", false }},
-		{"cpu", func(e *Evidence) { e.Late, e.OthersShare = "late", 0.9 }},
-		{"scan", func(e *Evidence) { e.Plans[0].Problems, e.OthersShare = scanOf(5000, 3), 0.9 }},
-		{"scan", func(e *Evidence) { e.Plans[0].Problems, e.IsAtLimit = scanOf(5000, -1), false }},
-		{"statement", func(e *Evidence) { e.Plans[0].Problems, e.Plans[0].Alone = scanOf(5000, 1000), time.Second }},
-		{"spill", func(e *Evidence) { e.Plans[0].Problems = append(scanOf(5000, 1), problemOf(diagnosis.Spill)) }},
-		{"statistics", func(e *Evidence) { e.Plans[0].Problems = append(scanOf(5000, 1000), problemOf(diagnosis.Statistics)) }},
-		{"scan", func(e *Evidence) { e.Plans[0].Problems = append(scanOf(5000, 1), problemOf(diagnosis.Statistics)) }},
-		{"shard-key", func(e *Evidence) { e.Plans[0].Problems = append(scanOf(10, 1), problemOf(diagnosis.ShardKey)) }},
-		{"round-trips", func(e *Evidence) { e.RoundTrips = map[statementtimes.Key]float64{e.Statements[0].Key: 12} }},
-		{"clients", func(e *Evidence) { e.RoundTrips = map[statementtimes.Key]float64{e.Statements[0].Key: 2} }},
-		{"retries", func(e *Evidence) { e.Conflicts, e.Waits.RowLocks = 500, 100 }},
-		{"hot-row", func(e *Evidence) { e.Waits.RowLocks, e.Waits.Running = 60, 40 }},
-		{"hot-row", func(e *Evidence) { e.Nodes = []Node{{CPUs: 1, LockWaiters: 8}} }},
-		{"clients", func(e *Evidence) { e.Waits.RowLocks = minSessionSamples - 1 }},
-		{"locks", func(e *Evidence) { e.Waits.OtherLocks = 60 }},
-		{"locks", func(e *Evidence) { e.Waits.RowLocks, e.Waits.Blocker = 60, "session 7" }},
-		{"hot-shard", func(e *Evidence) { e.Nodes = []Node{{CPUs: 4, MachineShare: 1}, {CPUs: 1}, {CPUs: 1}} }},
-		{"cpu", func(e *Evidence) { e.Nodes = []Node{{CPUs: 4, MachineShare: 1}, {CPUs: 3.5}, {CPUs: 3.5}} }},
-		{"cpu", func(e *Evidence) { e.Waits.Running, e.Waits.Samples = 90, 10 }},
-		{"syncs", func(e *Evidence) { e.Waits.Syncs, e.Waits.Idle = 50, 50 }},
-		{"syncs", func(e *Evidence) { e.Nodes = []Node{{CPUs: 1, SyncShare: 0.8}} }},
-		{"memory", func(e *Evidence) { e.Waits.Reads = 50 }},
-		{"memory", func(e *Evidence) { e.Nodes = []Node{{CPUs: 4, CollectorCPUs: 3, MachineShare: 1}} }},
-		{"", func(e *Evidence) { e.IsAtLimit, e.Waits.Syncs, e.OthersShare = false, 100, 0.9 }},
-		{"", func(e *Evidence) { e.IsAtLimit, e.Transactions, e.Plans[0].Problems = false, 100_000, scanOf(5000, 0) }},
+		{"clients", accounting.Client, func(*Evidence) {}},
+		{"generator", locks, func(e *Evidence) { e.Generator.UsedCPUs = 3.5 }},
+		{"generator", running, func(e *Evidence) { e.Late, e.IsAtLimit = "late", false }},
+		{"statement", running, func(e *Evidence) { e.Late, e.IsAtLimit, e.Generator.MachineUsedCPUs = "late", false, 4 }},
+		{"scan", running, func(e *Evidence) { e.Plans[0].Problems = scanOf(5000, 3) }},
+		{"scan", accounting.StorageRead, func(e *Evidence) { e.Plans[0].Problems, e.IsAtLimit = scanOf(5000, -1), false }},
+		{"syncs", accounting.LogSync, func(e *Evidence) { e.Plans[0].Problems = scanOf(5000, 3) }},
+		{"hot-row", locks, func(e *Evidence) { e.Plans[0].Problems = scanOf(5000, 3) }},
+		{"statement", running, func(e *Evidence) { e.Plans[0].Problems = scanOf(5000, 1000) }},
+		{"spill", running, func(e *Evidence) { e.Plans[0].Problems = append(scanOf(5000, 1), problemOf(diagnosis.Spill)) }},
+		{"statistics", running, func(e *Evidence) { e.Plans[0].Problems = append(scanOf(5000, 1000), problemOf(diagnosis.Statistics)) }},
+		{"scan", running, func(e *Evidence) { e.Plans[0].Problems = append(scanOf(5000, 1), problemOf(diagnosis.Statistics)) }},
+		{"shard-key", accounting.OtherNodes, func(e *Evidence) { e.Plans[0].Problems = append(scanOf(10, 1), problemOf(diagnosis.ShardKey)) }},
+		{"round-trips", accounting.OtherNodes, func(e *Evidence) { e.RoundTrips = map[statementtimes.Key]float64{e.Statements[0].Key: 12} }},
+		{"network", accounting.OtherNodes, func(e *Evidence) { e.RoundTrips = map[statementtimes.Key]float64{e.Statements[0].Key: 2} }},
+		{"retries", locks, func(e *Evidence) { e.Conflicts = 500 }},
+		{"syncs", accounting.LogSync, func(e *Evidence) { e.Conflicts = 500 }},
+		{"locks", locks, func(e *Evidence) { e.Waits.OtherLocks = 60 }},
+		{"locks", locks, func(e *Evidence) { e.Waits.RowLocks, e.Waits.Blocker = 60, "session 7" }},
+		{"cpu", running, func(e *Evidence) { e.Account.Nodes = []accounting.Node{{ID: 2, CPUs: 4, UsedCPUs: 4}} }},
+		{"hot-shard", running, func(e *Evidence) {
+			e.Account.Nodes = []accounting.Node{{ID: 1, CPUs: 4, UsedCPUs: 1}, {ID: 2, CPUs: 4, UsedCPUs: 4}}
+		}},
+		{"none", running, func(e *Evidence) { e.Account = nil }},
+		{"syncs", accounting.LogSync, func(e *Evidence) { e.IsAtLimit = false }},
+		{"", accounting.LogSync, func(e *Evidence) { e.IsAtLimit, e.Transactions = false, 10_000 }},
+		{"", running, func(e *Evidence) { e.IsAtLimit, e.Transactions, e.Plans[0].Problems = false, 100_000, scanOf(5000, 0) }},
 	} {
-		e := atLimit()
+		e := atLimit(x.state)
 		x.plant(e)
 		got := ""
 		if found := Judge(e); found != nil {
@@ -73,5 +76,37 @@ func TestRules(t *testing.T) {
 			require.NotEmpty(t, found[0].Test.Expect)
 		}
 		require.Equal(t, x.want, got, "case %d", i)
+	}
+}
+
+// The samples of PostgreSQL stand for the clients' time, and sessions cannot have run for longer than the server's CPU time.
+func TestWaitEventsFillTheAccount(t *testing.T) {
+	e := atLimit(accounting.Running)
+	e.Waits = Waits{Samples: 10, Active: map[Activity]int{}}
+	for event, n := range map[[2]string]int{{"", ""}: 40, {"IO", "WALSync"}: 10, {"LWLock", "WALWrite"}: 10, {"IO", "DataFileRead"}: 5, {"Lock", "tuple"}: 15} {
+		for range n {
+			e.Waits.count(event[0], event[1], "SELECT 2")
+		}
+	}
+	a := &accounting.Account{Nodes: []accounting.Node{{UsedCPUs: 1}}}
+	require.True(t, e.fillFromSamples(a))
+	e.addClientTime(a, time.Millisecond)
+	want := map[accounting.State]float64{
+		accounting.Running: 0.1, accounting.CPUWait: 0.3, accounting.LogSync: 0.2, accounting.StorageRead: 0.05, accounting.Locks: 0.15, accounting.Client: 0.2,
+	}
+	for _, state := range accounting.States {
+		require.InDelta(t, want[state], a.ShareOf(state), 1e-6, state)
+	}
+	require.Equal(t, "select 1", a.Parts[0].Statement, "the name is the script's")
+}
+
+func TestStatementsOfOtherProgramsAreLeftOut(t *testing.T) {
+	statement := func(query string, calls float64) serverStatement {
+		return serverStatement{query, calls, []accounting.Part{{State: accounting.Running, Node: 1, Time: time.Second}}}
+	}
+	for ours, want := range map[string]time.Duration{"select $1": time.Second, "select $1 from unrecognized": 2 * time.Second} {
+		var a accounting.Account
+		atLimit(accounting.Running).fillFromNodes(&a, []serverStatement{statement(ours, 1000), statement("select pg_sleep($1)", 5)})
+		require.Equal(t, want, a.Total(), ours)
 	}
 }

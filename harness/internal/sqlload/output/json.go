@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
@@ -30,6 +31,7 @@ type jsonRun struct {
 	Statements   []jsonStatement      `json:"statements"`
 	Checks       []slo.Judgement      `json:"checks"`
 	Advice       []jsonFinding        `json:"advice"`
+	Account      *accounting.Account  `json:"account,omitempty"`
 }
 
 type jsonMeasurement struct {
@@ -69,6 +71,7 @@ type jsonFinding struct {
 	Summary  string   `json:"summary"`
 	Evidence []string `json:"evidence"`
 	Next     string   `json:"next_step"`
+	Gain     string   `json:"gain,omitempty"`
 	Command  string   `json:"test"`
 	Expect   string   `json:"expect"`
 }
@@ -122,7 +125,7 @@ func writeJSON(r *result.Result, w io.Writer) error {
 	out := jsonRun{
 		Schema: jsonSchema, Status: v.Status, Verdict: v.Headline, Problems: append([]string{}, v.Problems...), Server: r.Server.Version,
 		Settings: r.Server.Settings, Setup: r.Load.Setup, Clients: r.Load.Clients, Terminals: r.TerminalRate(), Checks: []slo.Judgement{},
-		Measurements: []jsonMeasurement{}, Statements: []jsonStatement{}, Advice: []jsonFinding{},
+		Measurements: []jsonMeasurement{}, Statements: []jsonStatement{}, Advice: []jsonFinding{}, Account: r.Account,
 	}
 	for _, run := range r.Measurements {
 		out.Measurements = append(out.Measurements, jsonMeasurementOf(r, run))
@@ -134,7 +137,7 @@ func writeJSON(r *result.Result, w io.Writer) error {
 		out.Statements = append(out.Statements, jsonStatement{s.Script, s.Line, s.Text, s.Count, s.Failed, latencyMillis(s.Latency)})
 	}
 	for _, f := range r.Advice {
-		out.Advice = append(out.Advice, jsonFinding{f.Kind, f.Summary, slices.Clone(f.Evidence), f.Next, f.Test.Command, f.Test.Expect})
+		out.Advice = append(out.Advice, jsonFinding{f.Kind, f.Summary, slices.Clone(f.Evidence), f.Next, f.Gain, f.Test.Command, f.Test.Expect})
 	}
 	return cli.WriteJSON(w, out)
 }

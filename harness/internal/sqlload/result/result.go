@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/finding"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
@@ -41,6 +42,8 @@ type Result struct {
 	Faults faults.Report
 	Growth []monitor.GrowthReport
 	Advice []finding.Finding
+	// Account says where the time of the statements went. It may be nil.
+	Account *accounting.Account
 }
 
 // A Load describes the load that was asked for.

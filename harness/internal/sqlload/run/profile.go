@@ -23,11 +23,7 @@ func (r *Run) profile(ctx context.Context, measure func()) {
 		}
 	})()
 	if cfg.seeksBottleneck(res.Server) {
-		server := bottleneck.Server{Config: cfg.Nodes[0], Metrics: map[string]string{}, IsPostgreSQL: res.Server.IsPostgreSQL()}
-		for _, n := range cfg.Metrics {
-			server.Metrics[n.Name] = n.Address()
-		}
-		observer = bottleneck.Observe(observing, server)
+		observer = bottleneck.Observe(observing, bottleneck.Server{Config: cfg.Nodes[0], IsPostgreSQL: res.Server.IsPostgreSQL()})
 	}
 	clients.takeStatements() // those of the warm-up
 	begin, before := time.Now(), clients.effort()
@@ -49,13 +45,14 @@ func (r *Run) profile(ctx context.Context, measure func()) {
 		if load.IsAtLimit = load.IsAtLimit || x.Lag == nil || res.JudgeRow(run).State == slo.Missed; x.Invalid != "" {
 			load.Late = x.Invalid
 		}
+		load.IsClosedLoop = x.Lag == nil
 		if cfg.Recording != nil {
 			load.Transactions += x.Done()
 		}
 	}
 	evidence := observer.Finish(observing, load)
 	if observing.Err() == nil && (res.HasFigures() || load.Late != "") {
-		res.Advice = bottleneck.Judge(evidence)
+		res.Advice, res.Account = bottleneck.Judge(evidence), evidence.Account
 	}
 }
 

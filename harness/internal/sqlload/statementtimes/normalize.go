@@ -12,6 +12,11 @@ func Normalize(sql string) string {
 	return strings.TrimRight(string(appendNormalized(make([]byte, 0, len(sql)), sql)), " ;")
 }
 
+// Shape returns a text that is the same for a statement as a client has sent it, and as a server's statistics show it.
+func Shape(sql string) string { return withoutSigns.Replace(strings.ToLower(Normalize(sql))) }
+
+var withoutSigns = strings.NewReplacer(" ", "", "-?", "?")
+
 func appendNormalized(out []byte, sql string) []byte {
 	for kind, text := range sqllex.All(sql) {
 		switch tag := sqllex.DollarTag(text); {

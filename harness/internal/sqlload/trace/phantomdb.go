@@ -137,21 +137,15 @@ func ReadRoundTrips(ctx context.Context, conn *pgconn.PgConn) RoundTrips {
 		where dbid = (select oid from pg_database where datname = current_database())`)
 	all := RoundTrips{}
 	for _, r := range rows {
-		sum := all[shapeOf(r[0])]
+		sum := all[statementtimes.Shape(r[0])]
 		sum.calls, sum.trips = sum.calls+r.Number(1), sum.trips+r.Number(2)
-		all[shapeOf(r[0])] = sum
+		all[statementtimes.Shape(r[0])] = sum
 	}
 	return all
 }
 
-func shapeOf(sql string) string {
-	return withoutSigns.Replace(strings.ToLower(statementtimes.Normalize(sql)))
-}
-
 // Mean returns the round trips of a call of a statement since an earlier reading, which may be nil.
 func (r RoundTrips) Mean(sql string, earlier RoundTrips) float64 {
-	now, old := r[shapeOf(sql)], earlier[shapeOf(sql)]
+	now, old := r[statementtimes.Shape(sql)], earlier[statementtimes.Shape(sql)]
 	return max(now.trips-old.trips, 0) / max(now.calls-old.calls, 1)
 }
-
-var withoutSigns = strings.NewReplacer(" ", "", "-?", "?")

@@ -1,0 +1,124 @@
+package accounting
+
+import (
+	"slices"
+	"time"
+)
+
+// A wait for a CPU has one of three causes. The account says how long it was and on which node, and the resources say which cause it had.
+
+// saturated is the share of some CPUs from which work queues for them.
+const saturated = 0.8
+
+// ownCPUs returns the CPUs that the database and its clients have used, of those on which a node can run.
+func (a *Account) ownCPUs(n Node) (used float64) {
+	for _, other := range a.processes() {
+		// A process with other CPUs, by its affinity, may not have used these.
+		if other.Machine == n.Machine && other.MachineCPUs <= n.MachineCPUs {
+			used += other.UsedCPUs
+		}
+	}
+	return min(used, n.MachineUsedCPUs)
+}
+
+func (a *Account) processes() []Node {
+	if a.Generator == nil {
+		return a.Nodes
+	}
+	return append(slices.Clone(a.Nodes), *a.Generator)
+}
+
+// othersCPUs returns the CPUs that other programs have used, of those on which a node can run. It is 0 if the node's own are unknown.
+func (a *Account) othersCPUs(n Node) float64 {
+	if n.UsedCPUs == 0 {
+		return 0
+	}
+	return n.MachineUsedCPUs - a.ownCPUs(n)
+}
+
+// IsMachineSaturated reports whether work queues for the CPUs on which the node can run.
+func (n Node) IsMachineSaturated() bool {
+	return n.MachineCPUs > 0 && n.MachineUsedCPUs >= saturated*n.MachineCPUs
+}
+
+func (n Node) isAtItsLimit() bool { return n.CPUs > 0 && n.UsedCPUs >= saturated*n.CPUs }
+
+// minPause is the mean wait of an operation from which it is more than the time to wake the threads of idle CPUs.
+const minPause = 2 * time.Millisecond
+
+// causeOfCPUWait returns why a node has made operations wait for a CPU. waits has that time for each node.
+func (a *Account) causeOfCPUWait(n Node, waits map[uint64]time.Duration) Kind {
+	if n.UsedCPUs == 0 || n.isAtItsLimit() {
+		return KindCPU
+	}
+	isLong := waits[n.ID] >= minPause*time.Duration(a.Operations)
+	switch {
+	case isLong && a.waitsLongerThanNeighbours(n, waits):
+		return KindStarved
+	case a.isTakenByOthers(n):
+		return KindOtherPrograms
+	case isLong && n.MachineCPUs > 0 && n.MachineUsedCPUs < n.MachineCPUs/2 && n.UsedCPUs < n.CPUs/2:
+		return KindStarved
+	}
+	return KindCPU
+}
+
+// isTakenByOthers reports whether the CPUs on which a node can run are full, and other programs have a large part in that.
+func (a *Account) isTakenByOthers(n Node) bool {
+	return n.IsMachineSaturated() && a.othersCPUs(n) >= n.MachineCPUs/3
+}
+
+// starvedFactor is how much longer than its neighbours a starved node makes operations wait, for the same CPU time.
+const starvedFactor = 8
+
+// waitsLongerThanNeighbours reports whether the other nodes on the same CPUs get them much sooner. Other programs would delay all alike.
+func (a *Account) waitsLongerThanNeighbours(n Node, waits map[uint64]time.Duration) bool {
+	var wait, used float64
+	for _, other := range a.Nodes {
+		if other.ID != n.ID && other.Machine == n.Machine && other.MachineCPUs == n.MachineCPUs {
+			// The busiest node has the longest queue. So this one is only starved if it is not that.
+			wait, used = max(wait, float64(waits[other.ID])), max(used, other.UsedCPUs)
+		}
+	}
+	return used > 0 && n.UsedCPUs <= 1.25*used && float64(waits[n.ID]) >= starvedFactor*wait
+}
+
+// headroom returns by which factor the load can grow before the CPUs of a node, of a machine or of the clients are full, and which these
+// are. ok is false if no use of CPUs is known. withoutOthers assumes that other programs end.
+func (a *Account) headroom(withoutOthers bool) (factor float64, limit string, ok bool) {
+	consider := func(f float64, what string) {
+		if !ok || f < factor {
+			factor, limit, ok = f, what, true
+		}
+	}
+	for i, n := range a.processes() {
+		name := n.name()
+		if i == len(a.Nodes) {
+			name = "the load generator"
+		}
+		if n.UsedCPUs > 0 && n.CPUs > 0 {
+			consider(n.CPUs/n.UsedCPUs, "the CPUs of "+name)
+		}
+		if own := a.ownCPUs(n); own > 0 {
+			free := n.MachineCPUs
+			if !withoutOthers { // a scheduler gives some share even of full CPUs
+				free = max(free-a.othersCPUs(n), free/4)
+			}
+			consider(free/own, "the CPUs of the machine of "+name)
+		}
+	}
+	return max(factor, 1), limit, ok
+}
+
+// A node is short of memory if its heap is near the limit, and the collector therefore runs often and takes much of its CPU time. Go's estimate
+// of that time alone can exceed all CPU time on a busy machine.
+const (
+	minCollectionsPerSecond, minCollections = 1, 5
+	fullHeapShare, collectorShare           = 0.6, 0.25
+)
+
+func (a *Account) isShortOfMemory(n Node) bool {
+	isOften := n.GCCycles >= minCollections && float64(n.GCCycles) >= minCollectionsPerSecond*a.Elapsed.Seconds()
+	isFull := n.HeapLimitBytes > 0 && float64(n.HeapBytes) >= fullHeapShare*float64(n.HeapLimitBytes)
+	return isOften && isFull && n.GCCPUs >= collectorShare*n.UsedCPUs
+}

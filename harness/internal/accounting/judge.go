@@ -1,0 +1,134 @@
+package accounting
+
+import (
+	"slices"
+	"time"
+)
+
+// A Kind is a kind of bottleneck: a state, or for the states of the CPU the reason.
+type Kind string
+
+// The kinds.
+const (
+	KindCPU           Kind = "cpu"            // the database's own work
+	KindOtherPrograms Kind = "other-programs" // they take the CPUs
+	KindStarved       Kind = "starved"        // a node is paused, throttled or has a low priority
+	KindGarbage       Kind = "garbage"        // a node is short of memory
+	KindLocks         Kind = "locks"
+	KindAdmission     Kind = "admission"
+	KindStorage       Kind = "memory"
+	KindSyncs         Kind = "syncs"
+	KindNetwork       Kind = "network"
+	KindClock         Kind = "clock"
+	KindClients       Kind = "clients"
+	KindNone          Kind = "none" // no part stands out
+)
+
+var kindOfState = map[State]Kind{
+	Running: KindCPU, Locks: KindLocks, Admission: KindAdmission, StorageRead: KindStorage, LogSync: KindSyncs, OtherNodes: KindNetwork,
+	Clock: KindClock, Client: KindClients,
+}
+
+// A Bottleneck is the largest part of an account.
+type Bottleneck struct {
+	Kind Kind
+	// Share is its share of all time. For KindNone it is that of the largest kind.
+	Share float64
+	// Nodes have caused nearly all of it. It is empty for PostgreSQL and for KindClients.
+	Nodes []uint64
+	// Statement has more of it than any other, namely StatementShare. It is "" if it is unknown.
+	Statement      string
+	StatementShare float64
+	// Gain is the factor by which a closed loop gets faster if the part is halved. Limit names the resource that bounds it, if one does.
+	Gain  float64
+	Limit string
+
+	account *Account
+	parts   []Part // of the kind
+}
+
+// A part stands out if it has half of the time, or much more than the next one.
+const majority, leadFactor = 0.5, 1.5
+
+// Judge returns the bottleneck of an account, nil if that is empty.
+func (a *Account) Judge() *Bottleneck {
+	kindOf := a.classifier()
+	kinds := groupBy(a.Parts, kindOf)
+	if len(kinds) == 0 {
+		return nil
+	}
+	first := kinds[0]
+	b := &Bottleneck{Kind: first.Key, Share: first.Share, account: a}
+	if first.Share < majority && first.Share < leadFactor*kinds[1].Share {
+		b.Kind = KindNone
+		return b
+	}
+	b.parts = slices.DeleteFunc(slices.Clone(a.Parts), func(p Part) bool { return kindOf(p) != b.Kind })
+	b.Nodes = mainNodes(b.parts)
+	for _, s := range groupBy(b.parts, func(p Part) string { return p.Statement }) {
+		if s.Key != "" {
+			b.Statement, b.StatementShare = s.Key, s.Share
+			break
+		}
+	}
+	b.Gain = 1 / (1 - b.Share/2)
+	// Half of the CPU time is also twice the room for it, so CPUs do not bound that gain.
+	if room, limit, ok := a.headroom(b.Kind == KindOtherPrograms); ok && room < b.Gain && !b.isOwnWork() {
+		b.Gain, b.Limit = room, limit
+	}
+	return b
+}
+
+func (b *Bottleneck) isOwnWork() bool { return b.Kind == KindCPU || b.Kind == KindGarbage }
+
+// classifier returns the function that gives the kind of a part.
+func (a *Account) classifier() func(Part) Kind {
+	waits := map[uint64]time.Duration{}
+	for _, p := range a.Parts {
+		if p.State == CPUWait {
+			waits[p.Node] += p.Time
+		}
+	}
+	ofCPU := func(n Node, kind Kind) Kind {
+		if kind == KindCPU && a.isShortOfMemory(n) {
+			return KindGarbage
+		}
+		return kind
+	}
+	causes, works := map[uint64]Kind{}, map[uint64]Kind{}
+	for _, n := range a.Nodes {
+		causes[n.ID], works[n.ID] = ofCPU(n, a.causeOfCPUWait(n, waits)), ofCPU(n, KindCPU)
+	}
+	if _, hasServer := causes[0]; !hasServer && a.Generator != nil && a.isTakenByOthers(*a.Generator) {
+		causes[0] = KindOtherPrograms
+	}
+	return func(p Part) Kind {
+		switch {
+		case p.State == CPUWait:
+			return orCPU(causes[p.Node])
+		case p.State == Running:
+			return orCPU(works[p.Node])
+		}
+		return kindOfState[p.State]
+	}
+}
+
+func orCPU(k Kind) Kind {
+	if k == "" {
+		return KindCPU
+	}
+	return k
+}
+
+// mainNodes returns the nodes that have caused some parts, by their IDs. It leaves out those with less than a fourth of the first one's time.
+func mainNodes(parts []Part) (nodes []uint64) {
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p Part) bool { return p.Node == 0 })
+	shares := groupBy(parts, func(p Part) uint64 { return p.Node })
+	for _, s := range shares {
+		if s.Time >= shares[0].Time/4 {
+			nodes = append(nodes, s.Key)
+		}
+	}
+	slices.Sort(nodes)
+	return nodes
+}

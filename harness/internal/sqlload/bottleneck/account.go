@@ -1,0 +1,102 @@
+package bottleneck
+
+import (
+	"strings"
+	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
+)
+
+// statementNames has the names of a load's statements in findings, by their statementtimes.Shape.
+type statementNames map[string]string
+
+func (l *Load) statementNames() statementNames {
+	names := statementNames{}
+	for _, s := range statementtimes.ByTime(l.Statements) {
+		name := s.Short(shownCharacters)
+		if place := s.Place(); place != "" {
+			name += " (" + place + ")"
+		}
+		for _, sql := range append(splitStatements(s.Example.SQL), s.Example.SQL) {
+			if shape := statementtimes.Shape(sql); shape != "" && names[shape] == "" {
+				names[shape] = name
+			}
+		}
+	}
+	return names
+}
+
+// splitStatements returns the statements of a query string.
+func splitStatements(sql string) []string {
+	parts := []string{""}
+	for kind, text := range sqllex.All(sql) {
+		if text == ";" && kind != sqllex.String {
+			parts = append(parts, "")
+		} else {
+			parts[len(parts)-1] += text
+		}
+	}
+	return parts
+}
+
+// of returns the name of a statement that the server has shown.
+func (n statementNames) of(sql string) string {
+	if name := n[statementtimes.Shape(sql)]; name != "" {
+		return name
+	}
+	return short(statementtimes.Normalize(sql))
+}
+
+// minRecognized is the share of the load's calls that must be found by their texts for all other statements to be another program's.
+const minRecognized = 0.9
+
+// fillFromNodes fills an account with the statements that PhantomDB's nodes have run.
+func (e *Evidence) fillFromNodes(a *accounting.Account, all []serverStatement) {
+	names, recognized := e.statementNames(), 0.0
+	isOurs := func(s serverStatement) bool { return names[statementtimes.Shape(s.query)] != "" }
+	for _, s := range all {
+		if isOurs(s) {
+			recognized += s.calls
+		}
+	}
+	calls := e.calls()
+	for _, s := range all {
+		if calls > 0 && recognized >= minRecognized*float64(calls) && !isOurs(s) {
+			continue
+		}
+		name := names.of(s.query)
+		for _, p := range s.parts {
+			p.Statement = name
+			a.Add(p)
+		}
+	}
+}
+
+// calls returns the number of SQL statements that the clients have sent.
+func (l *Load) calls() (n int64) {
+	for _, s := range l.Statements {
+		if s.Example.SQL != "" {
+			n += s.Count
+		}
+	}
+	return n
+}
+
+// addClientTime adds the time of the clients that the server has not seen. roundTrip is the least time of an empty request.
+func (e *Evidence) addClientTime(a *accounting.Account, roundTrip time.Duration) {
+	for _, s := range e.Statements {
+		if strings.HasPrefix(s.Text, `\sleep`) {
+			a.Add(accounting.Part{Statement: s.Short(shownCharacters), State: accounting.Client, Time: s.Total})
+		}
+	}
+	rest := e.clientTime() - a.Total()
+	// On full CPUs the clients wait for them too, and so do requests to PostgreSQL, which cannot tell when they have arrived.
+	if a.Generator != nil && a.Generator.IsMachineSaturated() {
+		queued := max(0, rest-roundTrip*time.Duration(max(e.calls(), e.Transactions)))
+		a.Add(accounting.Part{State: accounting.CPUWait, Time: queued})
+		rest -= queued
+	}
+	a.Add(accounting.Part{State: accounting.Client, Time: rest})
+}

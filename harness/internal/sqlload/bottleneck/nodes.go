@@ -1,0 +1,184 @@
+package bottleneck
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/google/pprof/profile"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
+)
+
+// The queries for the account and the resources of PhantomDB's nodes. The role's statements in this database include those of the load.
+const (
+	timeQuery = `select node, queryid, query, calls, state, cause_node, time from phantom_stat_time
+		where dbid = (select oid from pg_database where datname = current_database()) and userid = (select oid from pg_roles where rolname = session_user)`
+	nodesQuery = `select node, address, machine, uptime, cpus, cpu_time, machine_cpus, machine_cpu_time, gc_cycles, gc_cpu_time, heap_bytes, heap_limit_bytes, problems
+		from phantom_stat_nodes order by node`
+)
+
+// A clusterReading has the counters of a PhantomDB cluster.
+type clusterReading struct {
+	statements map[statementAt]*statementReading
+	nodes      []sqlrows.Row // of nodesQuery
+}
+
+// A statementAt is a statement on the node of its client.
+type statementAt struct{ node, id string }
+
+type statementReading struct {
+	query string
+	calls float64
+	times map[accounting.Part]time.Duration // by state and node
+}
+
+// readCluster returns nil if the server has no account, as before version 0.6.
+func readCluster(ctx context.Context, conn *pgconn.PgConn) *clusterReading {
+	nodes, err := sqlrows.Query(ctx, conn, nodesQuery)
+	if err != nil {
+		return nil
+	}
+	rows, err := sqlrows.Query(ctx, conn, timeQuery)
+	if err != nil {
+		return nil
+	}
+	reading := &clusterReading{map[statementAt]*statementReading{}, nodes}
+	for _, r := range rows {
+		at := statementAt{r[0], r[1]}
+		s := reading.statements[at]
+		if s == nil {
+			s = &statementReading{r[2], r.Number(3), map[accounting.Part]time.Duration{}}
+			reading.statements[at] = s
+		}
+		s.times[accounting.Part{State: accounting.State(r[4]), Node: uint64(r.Number(5))}] += time.Duration(r.Number(6) * float64(time.Millisecond))
+	}
+	return reading
+}
+
+// A serverStatement is what the calls of a statement on one node have taken between two readings.
+type serverStatement struct {
+	query string
+	calls float64
+	parts []accounting.Part
+}
+
+// statementsSince returns the statements that have run since an earlier reading, without the observer's own.
+func (r *clusterReading) statementsSince(earlier *clusterReading) (list []serverStatement) {
+	for _, at := range sorting.Collect(maps.Keys(r.statements), func(a, b statementAt) int { return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.id, b.id)) }) {
+		now, old := r.statements[at], earlier.statements[at]
+		if old == nil || old.calls > now.calls { // it is new, or its node has restarted or reset its statistics
+			old = &statementReading{}
+		}
+		if now.calls == old.calls || isOfObserver(now.query) {
+			continue
+		}
+		s := serverStatement{query: now.query, calls: now.calls - old.calls}
+		for p, d := range now.times {
+			p.Time = d - old.times[p]
+			s.parts = append(s.parts, p)
+		}
+		sorting.Func(s.parts, func(a, b accounting.Part) int {
+			return cmp.Or(cmp.Compare(a.State, b.State), cmp.Compare(a.Node, b.Node))
+		})
+		list = append(list, s)
+	}
+	return list
+}
+
+func isOfObserver(query string) bool {
+	return slices.ContainsFunc([]string{"from phantom_stat_", "phantom_cpu_profile(", "from pg_stat_activity"}, func(mark string) bool { return strings.Contains(query, mark) })
+}
+
+// nodesSince returns the use of resources since an earlier reading. It leaves out a node that has restarted.
+func (r *clusterReading) nodesSince(earlier *clusterReading) (nodes []accounting.Node) {
+	const id, address, machine, uptime, cpus, cpuTime, machineCPUs, machineTime, gcCycles, gcTime, heap, heapLimit, problems = 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12
+	for _, now := range r.nodes {
+		i := slices.IndexFunc(earlier.nodes, func(old sqlrows.Row) bool { return old[id] == now[id] })
+		if i < 0 {
+			continue
+		}
+		grown := func(column int) float64 { return now.Number(column) - earlier.nodes[i].Number(column) }
+		elapsed := grown(uptime)
+		if elapsed <= 0 || grown(cpuTime) < 0 {
+			continue
+		}
+		nodes = append(nodes, accounting.Node{
+			ID: uint64(now.Number(id)), Address: now[address], Machine: now[machine], CPUs: now.Number(cpus), UsedCPUs: grown(cpuTime) / elapsed,
+			MachineCPUs: now.Number(machineCPUs), MachineUsedCPUs: grown(machineTime) / elapsed, GCCycles: int64(grown(gcCycles)), GCCPUs: grown(gcTime) / elapsed,
+			HeapBytes: int64(now.Number(heap)), HeapLimitBytes: int64(now.Number(heapLimit)), Problems: now[problems],
+		})
+	}
+	return nodes
+}
+
+const (
+	// profileDelay is how long a load runs before the observer decides whether to profile it, and profileLength how long it then does.
+	profileDelay, profileLength = 500 * time.Millisecond, 2 * time.Second
+	// maxProfiledNodes bounds the connections for that. The nodes with the most CPU time get them.
+	maxProfiledNodes = 3
+	// minProfiledShare is the share of the statements' time on or waiting for CPUs from which functions matter.
+	minProfiledShare = 0.1
+)
+
+// profileNodes returns the sum of the CPU profiles of the busiest nodes. It is nil if the load hardly needs CPUs, or if the role may not
+// profile.
+func (o *Observer) profileNodes(ctx context.Context) *profile.Profile {
+	conn := o.connect(ctx)
+	if conn == nil {
+		return nil
+	}
+	now := readCluster(ctx, conn)
+	_ = conn.Close(ctx)
+	if now == nil {
+		return nil
+	}
+	var interim accounting.Account
+	for _, s := range now.statementsSince(o.first) {
+		interim.Parts = append(interim.Parts, s.parts...)
+	}
+	if len(interim.Parts) > 0 && interim.ShareOf(accounting.Running, accounting.CPUWait) < minProfiledShare && !o.server.AlwaysProfiles {
+		return nil
+	}
+	nodes := now.nodesSince(o.first)
+	sorting.Stable(nodes, func(a, b accounting.Node) int { return cmp.Compare(b.UsedCPUs, a.UsedCPUs) })
+	profiles := make([]*profile.Profile, min(len(nodes), maxProfiledNodes))
+	var profiling sync.WaitGroup
+	for i := range profiles {
+		profiling.Go(func() { profiles[i] = o.profileNode(ctx, nodes[i].ID) })
+	}
+	profiling.Wait()
+	if profiles = slices.DeleteFunc(profiles, func(p *profile.Profile) bool { return p == nil }); len(profiles) == 0 {
+		return nil
+	}
+	sum, _ := profile.Merge(profiles) // nil for profiles of different kinds
+	return sum
+}
+
+// profileNode returns nil after any error: a profile only adds detail.
+func (o *Observer) profileNode(ctx context.Context, node uint64) *profile.Profile {
+	conn := o.connect(ctx)
+	if conn == nil {
+		return nil
+	}
+	defer conn.Close(ctx)
+	values, err := sqlrows.Column(ctx, conn, "select encode(phantom_cpu_profile($1, $2), 'hex')",
+		strconv.AppendUint(nil, node, 10), fmt.Append(nil, profileLength.Seconds()))
+	if err != nil || len(values) == 0 {
+		return nil
+	}
+	data, _ := hex.DecodeString(values[0]) // Parse refuses what is left after an error
+	p, _ := profile.Parse(bytes.NewReader(data))
+	return p
+}
