@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
 	"github.com/phantomdb/phantomdb/harness/internal/statmix"
@@ -205,6 +206,7 @@ func (m *Manager) prepare(ctx context.Context, e *entry, c Candidate) (objection
 		return "", err
 	}
 	m.OnWait("watching the application without " + e.Title + ",")
+	pace.Sleep(ctx, m.Watch/batches) // the server may still be busy with the copy, or with the last index
 	e.Before = newWindow()
 	if err := m.extend(ctx, e.Before, sc); err != nil || e.Before.hasTraffic() {
 		return "", err

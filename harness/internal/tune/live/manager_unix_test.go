@@ -267,14 +267,14 @@ func TestDisturbedBuilds(t *testing.T) {
 		s.requireLast(s.round(), Kept, "less time")
 		require.Regexp(s, `^\[orders_tune_\w{8}\]$`, fmt.Sprint(s.built()))
 		s.undo()
-		if s.isPhantomDB { // its ANALYZE waits for no build
-			return
-		}
 
-		// ANALYZE waits for the build, and not for the writer. So it ends only if the build gives way.
-		require.NoError(s, s.duringBuild(func(*Manager, func()) {
-			require.NoError(s, s.connect().Exec(s.Context(), "set lock_timeout = '1min'; analyze orders").Close())
+		// A migration waits for the build, which then stops waiting for the writer.
+		migration, migrated := s.connect(), make(chan error, 1)
+		require.NoError(s, s.duringBuild(func(m *Manager, _ func()) {
+			go func() { migrated <- migration.Exec(s.Context(), "alter table orders add note text").Close() }()
+			s.await(fmt.Sprintf("select 1 where not exists (select from pg_locks where pid = %d and locktype = 'virtualxid' and not granted)", m.session.conn.PID()))
 		}))
+		require.NoError(s, <-migrated)
 		s.requireLast(s.round(), Kept, "less time")
 	})
 }

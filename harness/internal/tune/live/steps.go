@@ -167,8 +167,8 @@ func (m *Manager) judge(ctx context.Context, e *entry) error {
 		case v == useless:
 			return m.condemn(e, reason, longHold)
 		case after.Batches >= maxWindows*batches:
-			m.isIncomplete = true
-			return m.condemn(e, "no verdict, as "+reason+"; raise --watch", shortHold)
+			m.isIncomplete = m.isIncomplete || len(evidence.Statements) == 0
+			return m.condemn(e, reason+"; a longer --watch may show more", shortHold)
 		}
 	}
 }

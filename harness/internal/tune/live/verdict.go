@@ -83,6 +83,25 @@ func (s *series) mean(omitted int) float64 {
 	return max(milliseconds/calls, 1e-6)
 }
 
+// winsorized returns a series whose slowest tenth of the batches has the mean of the next slowest. One stall of the server would
+// otherwise outweigh all other calls of a fast statement.
+func (s *series) winsorized() *series {
+	var means []float64
+	for i, calls := range s.Calls {
+		if calls > 0 {
+			means = append(means, s.Milliseconds[i]/calls)
+		}
+	}
+	sorting.Ordered(means)
+	limit := means[len(means)-1-(len(means)+5)/10]
+	c := *s
+	c.Milliseconds = slices.Clone(s.Milliseconds)
+	for i, calls := range s.Calls {
+		c.Milliseconds[i] = min(c.Milliseconds[i], limit*calls)
+	}
+	return &c
+}
+
 // hasTraffic reports whether some statement on the table is frequent enough for a verdict.
 func (w *window) hasTraffic() bool {
 	for _, s := range w.Statements {
@@ -152,11 +171,13 @@ func compare(before, after *window, u use) (_ verdict, reason string, _ *Evidenc
 		if !m.before.isFrequent() || !m.after.isFrequent() {
 			continue
 		}
-		m.weight = sum(m.before.Calls) + sum(m.after.Calls)
+		if m.before.isOnTable() {
+			matchedTime += sum(m.before.Milliseconds)
+		}
+		m = match{before: m.before.winsorized(), after: m.after.winsorized(), weight: sum(m.before.Calls) + sum(m.after.Calls)}
 		switch {
 		case m.before.isOnTable():
 			onTable = append(onTable, m)
-			matchedTime += sum(m.before.Milliseconds)
 		case m.before.Role == committer:
 			commits = append(commits, m)
 		default:

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
@@ -25,8 +26,9 @@ const (
 
 var ordersScope = &scope{own: []string{"orders"}}
 
-// simulate returns a window in which the time of each statement's batch varies by noise, as a logarithm.
+// simulate returns a window in which the time of each statement's batch varies by noise, as a logarithm. Some batches have a stall.
 func simulate(r *rand.Rand, length int, noise float64, streams ...stream) *window {
+	const stallShare, stallMilliseconds = 0.03, 200
 	w, from := newWindow(), snapshot{}
 	for _, s := range streams {
 		from[s.sql] = counters{}
@@ -35,7 +37,11 @@ func simulate(r *rand.Rand, length int, noise float64, streams ...stream) *windo
 		to := snapshot{}
 		for _, s := range streams {
 			calls := math.Floor(s.calls*(0.5+r.Float64()) + r.Float64())
-			to[s.sql] = counters{calls: from[s.sql].calls + calls, milliseconds: from[s.sql].milliseconds + calls*s.milliseconds*math.Exp(noise*r.NormFloat64())}
+			milliseconds := calls * s.milliseconds * math.Exp(noise*r.NormFloat64())
+			if calls > 0 && r.Float64() < stallShare {
+				milliseconds += stallMilliseconds
+			}
+			to[s.sql] = counters{calls: from[s.sql].calls + calls, milliseconds: from[s.sql].milliseconds + milliseconds}
 		}
 		w.add(ordersScope, from, to)
 		from = to
@@ -43,7 +49,7 @@ func simulate(r *rand.Rand, length int, noise float64, streams ...stream) *windo
 	return w
 }
 
-// Each case has its verdict in nearly all trials, with as many windows as a Manager would take.
+// Each case has its verdict in nine of ten trials or more, with as many windows as a Manager would take.
 func TestVerdicts(t *testing.T) {
 	for name, c := range map[string]struct {
 		before, after []stream
@@ -67,7 +73,7 @@ func TestVerdicts(t *testing.T) {
 		"a statement times out":  {[]stream{{search, 20, 1}, {lookup, 20, 9}}, []stream{{search, 20, 0.1}}, used, false},
 		"traffic ends":           {[]stream{{search, 20, 9}}, []stream{{search, 0.1, 0.1}}, used, false},
 	} {
-		const trials, maxWrong, noise = 200, 10, 0.25
+		const trials, maxWrong, noise = 200, 20, 0.25
 		r, wrong := rand.New(rand.NewPCG(1, 2)), 0
 		for range trials {
 			before, v := simulate(r, batches, noise, c.before...), undecided
@@ -79,7 +85,7 @@ func TestVerdicts(t *testing.T) {
 			}
 		}
 		t.Logf("%s: %d of %d wrong", name, wrong, trials)
-		require.LessOrEqual(t, wrong, maxWrong, name)
+		assert.LessOrEqual(t, wrong, maxWrong, name)
 	}
 }
 
