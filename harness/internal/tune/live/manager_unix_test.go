@@ -174,7 +174,8 @@ func (s *server) killAt(step int, isRecorded bool) (isKilled bool) {
 	m, path := s.open(), filepath.Join(s.options.Dir, RecordFile)
 	var recorded []byte
 	m.OnStep = func(string, Step) {
-		if step--; step >= 0 {
+		step--
+		if step >= 0 {
 			recorded, _ = os.ReadFile(path) // the next round would notice that it is missing
 			return
 		}

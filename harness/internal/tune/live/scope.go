@@ -131,7 +131,8 @@ func mentions(text string, names []string) bool {
 			if i < 0 {
 				return false
 			}
-			if from += i; !continuesWord(from-1) && !continuesWord(from+len(name)) {
+			from += i
+			if !continuesWord(from-1) && !continuesWord(from+len(name)) {
 				return true
 			}
 		}
