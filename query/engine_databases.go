@@ -1,12 +1,15 @@
 package query
 
 import (
+	"context"
+
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/archive"
 	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
 	"github.com/phantomdb/phantomdb/query/internal/monitor"
 	"github.com/phantomdb/phantomdb/query/internal/tablelock"
+	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
@@ -77,6 +80,35 @@ func (e *Engine) openDatabases() []*database {
 	e.opening.Lock()
 	defer e.opening.Unlock()
 	return append([]*database{e.first}, e.databases...)
+}
+
+// Schemas returns the current schema of each database, by its name. It opens no database and takes no lease, so it reads the whole catalog of
+// a database that has no session on this node.
+func (e *Engine) Schemas(ctx context.Context) (schemas map[string]*catalog.Schema, err error) {
+	if _, ok := e.runner.Node.Locate(catalog.Home); !ok { // the first login creates the catalog's shard
+		return map[string]*catalog.Schema{}, nil
+	}
+	err = e.runner.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
+		dir, err := catalog.LoadDirectory(ctx, tx, e.cluster.LastDirectory())
+		if err != nil {
+			return err
+		}
+		roots := map[string]*catalog.Root{}
+		if dir.Version == 0 {
+			roots[e.first.Name] = catalog.First
+		}
+		for name, d := range dir.Databases {
+			roots[name] = d.Root()
+		}
+		schemas = make(map[string]*catalog.Schema, len(roots))
+		for name, root := range roots {
+			if schemas[name], err = e.databaseOf(root).SchemaFor(ctx, tx); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return schemas, err
 }
 
 // cachesOf returns the caches of the open databases that have an ID, or may get it because they did not exist when they were opened.

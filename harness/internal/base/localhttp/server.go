@@ -75,14 +75,19 @@ func IsLoopback(address string) bool {
 // page could otherwise read the answers through a local browser. hint ends the error's text.
 func RequireLocalHost(h http.Handler, hint string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		host := r.Host
-		if _, _, err := net.SplitHostPort(host); err != nil {
-			host += ":80" // an IPv6 address has its brackets already
-		}
-		if !IsLoopback(host) {
+		if !HasLocalHost(r) {
 			http.Error(w, "expected the address of this machine"+hint, http.StatusForbidden)
 			return
 		}
 		h.ServeHTTP(w, r)
 	})
+}
+
+// HasLocalHost reports whether the Host header of a request is this machine.
+func HasLocalHost(r *http.Request) bool {
+	host := r.Host
+	if _, _, err := net.SplitHostPort(host); err != nil {
+		host += ":80" // an IPv6 address has its brackets already
+	}
+	return IsLoopback(host)
 }

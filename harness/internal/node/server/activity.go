@@ -65,8 +65,8 @@ func (a *activity) snapshot() ([]point, []mark) {
 	return append([]point{}, a.points...), append([]mark{}, a.marks...) // never null
 }
 
-// recordPoints records a point at each interval until ctx ends.
-func (a *activity) recordPoints(ctx context.Context, read func() nodeReading) {
+// recordPoints records a point at each interval until ctx ends. After each it calls tick, which saves an idle node a second timer.
+func (a *activity) recordPoints(ctx context.Context, read func() nodeReading, tick func(time.Time)) {
 	t := time.NewTicker(activityInterval)
 	defer t.Stop()
 	before, at := read(), time.Now()
@@ -79,6 +79,7 @@ func (a *activity) recordPoints(ctx context.Context, read func() nodeReading) {
 		now, then := read(), time.Now()
 		a.add(before, now, at, then)
 		before, at = now, then
+		tick(then)
 	}
 }
 

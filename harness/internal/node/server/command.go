@@ -84,8 +84,9 @@ type config struct {
 	faults          bool          // --test-faults: accepts injected disk and clock faults
 	testLoad        bool
 	isHardened      bool
-	strict          *bool // cluster setting: refuse databases that were never created; nil: unchanged
-	replicas        int   // cluster setting: replicas of each shard; 0: unchanged
+	namesAudience   audience // who sees statements and the names of tables on the status page
+	strict          *bool    // cluster setting: refuse databases that were never created; nil: unchanged
+	replicas        int      // cluster setting: replicas of each shard; 0: unchanged
 	level           slog.Level
 	json            bool
 
@@ -166,7 +167,7 @@ func readConfig(c *cli.Console, self *cli.Command, args []string) (*config, erro
 	if s.certs != "" {
 		s.node.Authority, s.node.Certificate, s.node.Key = filepath.Join(s.certs, "ca.crt"), filepath.Join(s.certs, "node.crt"), filepath.Join(s.certs, "node.key")
 	}
-	errs = append(errs, cli.CheckAddress("sql", s.sql, "127.0.0.1:5432"), s.applyHardening(), s.loadSQLAccess(), cli.CheckHTTP(s.http, s.httpOpen), s.checkListen(), withFlagNames(s.node.Validate()))
+	errs = append(errs, cli.CheckAddress("sql", s.sql, "127.0.0.1:5432"), s.applyHardening(), s.resolveAudience(), s.loadSQLAccess(), cli.CheckHTTP(s.http, s.httpOpen), s.checkListen(), withFlagNames(s.node.Validate()))
 	return s, errors.Join(errs...)
 }
 
@@ -188,6 +189,7 @@ func (s *config) newFlagSet() (fs *flag.FlagSet, file, level *string) {
 	fs.BoolVar(&s.isHardened, "hardened", false, "refuse users without a role and databases that do not exist, and require a superuser's password for remove and upgrade; needs --users")
 	fs.StringVar(&s.sql, "sql", "127.0.0.1:5432", "`address` to listen on for SQL clients")
 	fs.StringVar(&s.http, "http", "127.0.0.1:7480", "`address` for /, /healthz, /readyz, /metrics and /debug/pprof, or none")
+	fs.StringVar((*string)(&s.namesAudience), "http-names", "", "`readers` of the status page who see statements and table names: none, local or all (default local; none with --hardened)")
 	fs.BoolVar(&s.httpOpen, "http-open", false, "accept --http requests from other machines, without a password")
 	level = fs.String("level", txn.Serializable.String(), "default `isolation` level: read-committed, snapshot, serializable or strict")
 	fs.DurationVar(&s.node.ClockBound, "clock-bound", 250*time.Millisecond, "maximum `duration` by which the clocks of two nodes differ")

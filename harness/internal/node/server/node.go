@@ -32,9 +32,11 @@ type server struct {
 	drain  atomic.Int64  // a time.Duration: time limit of a graceful stop
 	began  time.Time
 
-	activity activity
-	poll     statusCache
-	expiries atomic.Pointer[[]expiry] // of the certificates in use
+	activity  activity
+	recent    accountWindow
+	relations relationCache
+	poll      statusCache
+	expiries  atomic.Pointer[[]expiry] // of the certificates in use
 
 	faults *nodefault.Injector // of tests, or nil
 
@@ -111,7 +113,12 @@ func (s *config) serve(ctx context.Context, c *cli.Console) (err error) {
 		return errors.Join(err, n.node.Close())
 	}
 	n.node.Engine().ReportResources(n.readResources)
-	work.Go(func() { n.activity.recordPoints(background, n.readActivity) })
+	n.relations.wanted = make(chan chan struct{})
+	n.recent.advance(time.Now(), n.readAccount)
+	work.Go(func() {
+		n.activity.recordPoints(background, n.readActivity, func(now time.Time) { n.recent.advance(now, n.readAccount) })
+	})
+	work.Go(func() { n.relations.keep(background, n.node.Engine().Schemas) })
 	work.Go(func() { n.reloadOn(background, hangups) })
 	work.Go(func() { n.catchUp(background) })
 	work.Go(func() { n.warnOfUsersWithoutRoles(background, s.secrets) })

@@ -53,6 +53,10 @@ type Status struct {
 	Series []point                 `json:"series"`
 	// Marks are the node's events during that time.
 	Marks []mark `json:"marks"`
+	// Account is nil while the node does not serve.
+	Account *recentAccount `json:"account,omitempty"`
+	// ShowsNames says that this reader gets the texts of statements and the names of tables.
+	ShowsNames bool `json:"shows_names"`
 }
 
 // An assessment summarizes the state of the cluster.
@@ -117,10 +121,17 @@ func (n *server) serveStatus(w http.ResponseWriter, r *http.Request) {
 		s.Node, s.Cluster = at.ID(), n.poll.status(context.WithoutCancel(r.Context()), at)
 		s.Verdict, s.Places = assess(s.Cluster), map[meta.ShardID]string{}
 		state, _ := at.View()
-		ctx, cancel := context.WithTimeout(r.Context(), StatusTimeout)
-		defer cancel()
+		recent := n.recent.recent(n.readAccount)
+		var relations relationMap
+		s.ShowsNames = n.config.showsNamesTo(r)
+		if s.ShowsNames {
+			relations = n.relations.current()
+		} else {
+			recent = recent.withoutNames()
+		}
+		s.Account = &recent
 		for _, sh := range state.Shards() {
-			s.Places[sh.ID] = describeShard(sh, func(group uint32) string { return n.node.Engine().GroupName(ctx, group) })
+			s.Places[sh.ID] = cmp.Or(relations.describe(sh), describeShard(sh))
 		}
 		s.Verdict.Detail = strings.TrimSpace(s.Verdict.Detail + " " + describeUnavailable(s.Cluster, s.Places) + RemainingSteps(cluster.UpgradeOf(state)))
 		s.Facts = []string{
@@ -136,9 +147,9 @@ func (n *server) serveStatus(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(&s) // an error means that the reader has gone
 }
 
-// describeShard describes the content of a shard. For rows it names the table groups. name returns the name of a
-// group.
-func describeShard(sh *meta.Shard, name func(group uint32) string) string {
+// describeShard describes the content of a shard without names: for rows, by the numbers of their table groups.
+func describeShard(sh *meta.Shard) string {
+	name := func(group uint32) string { return fmt.Sprintf("group %d", group) }
 	start, end := sh.Span.Start, sh.Span.End
 	switch {
 	case sh.ID == meta.MetaShard:

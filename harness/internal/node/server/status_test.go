@@ -1,7 +1,6 @@
 package server
 
 import (
-	"fmt"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -90,7 +89,7 @@ func TestAssess(t *testing.T) {
 }
 
 func TestDescribeShard(t *testing.T) {
-	at, name := catalog.BucketStart, func(group uint32) string { return fmt.Sprintf("group %d", group) }
+	at := catalog.BucketStart
 	for _, c := range []struct{ start, end, want string }{
 		{catalog.Home, "", "all tables and their rows"}, {catalog.Home, catalog.Prefix, "the catalog"},
 		{catalog.Home, at(4, 0), "the catalog, and rows of the oldest tables"},
@@ -100,7 +99,7 @@ func TestDescribeShard(t *testing.T) {
 		{at(4, 2), at(7, 0), "rows of group 4 to group 6"}, {at(4, 0) + "x", at(7, 1), "rows of group 4 to group 7"},
 		{at(5, 0), "", "rows of group 5 and all later ones"}, {"\x00", catalog.Home, `["\x00", "\x01")`},
 	} {
-		require.Equal(t, c.want, describeShard(&meta.Shard{ID: 9, Span: meta.Span{Start: c.start, End: c.end}}, name))
+		require.Equal(t, c.want, describeShard(&meta.Shard{ID: 9, Span: meta.Span{Start: c.start, End: c.end}}))
 	}
-	require.Equal(t, "nodes and shards", describeShard(&meta.Shard{ID: meta.MetaShard}, name))
+	require.Equal(t, "nodes and shards", describeShard(&meta.Shard{ID: meta.MetaShard}))
 }

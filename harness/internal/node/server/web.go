@@ -46,12 +46,42 @@ func localOnly(h http.HandlerFunc) http.Handler {
 // from a web page or through a proxy, which may forward requests of other machines.
 func operatorOnly(h http.HandlerFunc) http.Handler {
 	return http.NewCrossOriginProtection().Handler(localOnly(func(w http.ResponseWriter, r *http.Request) {
-		for _, by := range []string{"Forwarded", "X-Forwarded-For", "Via"} {
-			if r.Header.Get(by) != "" {
-				http.Error(w, "only allowed from this machine", http.StatusForbidden)
-				return
-			}
+		if isForwarded(r) {
+			http.Error(w, "only allowed from this machine", http.StatusForbidden)
+			return
 		}
 		h(w, r)
 	}))
+}
+
+// isForwarded reports whether a proxy says that it has sent a request.
+func isForwarded(r *http.Request) bool {
+	return r.Header.Get("Forwarded") != "" || r.Header.Get("X-Forwarded-For") != "" || r.Header.Get("Via") != ""
+}
+
+// An audience is a value of --http-names.
+type audience string
+
+const nobody, localReaders, allReaders audience = "none", "local", "all"
+
+// resolveAudience checks --http-names, and sets its default. A hardened node does not trust the accounts of its machine.
+func (s *config) resolveAudience() error {
+	switch s.namesAudience {
+	case nobody, localReaders, allReaders:
+	case "":
+		s.namesAudience = localReaders
+		if s.isHardened {
+			s.namesAudience = nobody
+		}
+	default:
+		return fmt.Errorf("--http-names is %q, expected none, local or all", s.namesAudience)
+	}
+	return nil
+}
+
+// showsNamesTo reports whether a reader of the status page may see the texts of statements and the names of tables. The Host counts also with
+// --http-open, or a web page could read them through a browser on this machine.
+func (s *config) showsNamesTo(r *http.Request) bool {
+	isLocal := localhttp.IsLoopback(r.RemoteAddr) && localhttp.HasLocalHost(r) && !isForwarded(r)
+	return s.namesAudience == allReaders || (s.namesAudience == localReaders && isLocal)
 }

@@ -13,8 +13,11 @@
 	const counts = Object.assign([[1e9, "G"], [1e6, "M"], [1e3, "k"]], { base: "" });
 	const sizes = Object.assign([[2 ** 40, "TiB"], [2 ** 30, "GiB"], [2 ** 20, "MiB"], [2 ** 10, "KiB"]], { base: "B" });
 	const times = Object.assign([[1e3, "s"]], { base: "ms" });
+	// Rates and CPU times are averages that decay, and never reach zero.
+	const settled = (v) => v < 0.005 ? 0 : v;
+	const duration = (ms) => ms < 0.9995 ? [digits(ms * 1e3), "µs"] : scaled(ms, times);
 	const cell = (v, units, more = "") => {
-		const [number, unit] = scaled(v, units);
+		const [number, unit] = scaled(settled(v), units);
 		return make("td", { className: "n" }, number, make("i", {}, " " + unit + more));
 	};
 	// Sizes come from the store's files. Recent rows are only in memory and in the log, so 0 does not mean empty.
@@ -47,6 +50,37 @@
 		set("h1", sentence); set(".detail", detail); set(".facts", facts);
 	};
 
+	const percent = (share) => (share < 0.005 ? "<1" : (100 * share).toFixed(0)) + "\u202f%";
+	const caused = (x) => `${x.title} ${percent(x.share)}` + (x.cause ? `, ${x.cause}` : "");
+	const bar = (states) => make("span", { className: "account", role: "img", ariaLabel: states.map(caused).join("; ") }, ...states.map((x) => {
+		const e = make("span", { className: "st-" + x.state, title: caused(x) });
+		e.style.width = 100 * x.share + "%";
+		return e;
+	}));
+	const bySize = (states) => states.slice().sort((a, b) => b.share - a.share);
+	const showAccount = (s) => {
+		const a = s.account || {}, list = a.statements || [], period = `the last ${Math.round(a.seconds || 0)} s`;
+		by("nameless").hidden = s.shows_names || !s.account;
+		by("costly").hidden = !list.length;
+		by("period").textContent = !a.states ? `No statement has ended on this node in ${period}.` :
+			`The statements that ended on this node in ${period} took ${duration(a.time_ms).join(" ")} together. Each state names the nodes that caused it.`;
+		by("whole").replaceChildren(...!a.states ? [] : [bar(a.states), make("ul", { className: "legend states" }, ...bySize(a.states).map((x) =>
+			make("li", {}, make("span", { className: "st-" + x.state }), x.title + " ", make("b", {}, percent(x.share)), x.cause ? ", " + x.cause : "")))]);
+		// New rows would end the selection of a statement that the reader wants to copy.
+		const body = by("costly").querySelector("tbody"), selection = getSelection();
+		if (!selection.isCollapsed && body.contains(selection.anchorNode)) return;
+		const number = (name, [digits, unit]) => {
+			const e = make("td", { className: "n" }, digits, make("i", {}, " " + unit));
+			e.dataset.name = name;
+			return e;
+		};
+		const hasDatabases = new Set(list.map((x) => x.database)).size > 1;
+		body.replaceChildren(...list.map((x) => make("tr", {},
+			make("th", { scope: "row" }, x.query ? make("code", { title: x.query }, x.query) : make("span", { className: "none" }, "hidden"), hasDatabases ? make("small", {}, x.database) : ""),
+			number("share", [percent(x.time_ms / a.time_ms), ""]), number("calls", [x.calls.toLocaleString("en"), ""]), number("mean", x.calls ? duration(x.time_ms / x.calls) : ["–", ""]),
+			make("td", { className: "states" }, bar(x.states), make("small", {}, caused(bySize(x.states)[0]))))));
+	};
+
 	const show = (s) => {
 		const c = s.cluster || { nodes: [], shards: [], moves: [] };
 		const nodes = c.nodes || [], shards = c.shards || [], now = s.series.at(-1) || {};
@@ -57,19 +91,22 @@
 		verdict(s.verdict.state, s.verdict.sentence, s.verdict.detail, s.facts.join(" · "));
 		const tile = (name, [number, unit], more = "") => make("li", {}, make("b", {}, number, make("i", {}, " " + unit + more)), make("span", {}, name));
 		by("tiles").replaceChildren(
-			tile("statements, this node", scaled(now.statements || 0, counts), "/s"), tile("median latency", now.p50_ms == null ? ["–", ""] : scaled(now.p50_ms, times)),
-			tile("p99 latency", now.p99_ms == null ? ["–", ""] : scaled(now.p99_ms, times)), tile("clients, this node", [String(now.clients || 0), ""]),
-			tile("requests, all nodes", scaled(nodes.reduce((sum, n) => sum + n.ops_per_s, 0), counts), "/s"));
+			tile("statements, this node", scaled(now.statements || 0, counts), "/s"), tile("median latency", now.p50_ms == null ? ["–", ""] : duration(now.p50_ms)),
+			tile("p99 latency", now.p99_ms == null ? ["–", ""] : duration(now.p99_ms)), tile("clients, this node", [String(now.clients || 0), ""]),
+			tile("requests, all nodes", scaled(settled(nodes.reduce((sum, n) => sum + n.ops_per_s, 0)), counts), "/s"));
+		showAccount(s);
 		over(s);
 
-		const busiest = Math.max(...nodes.map((n) => n.ops_per_s), 1e-9);
+		const busiest = Math.max(...nodes.map((n) => n.ops_per_s), 1);
 		by("nodes").querySelector("tbody").replaceChildren(...nodes.map((n) => {
-			const state = n.draining ? "draining" : n.answers ? n.condition : "down";
+			const problems = [...n.health?.problems || []];
+			if (shards.some((sh) => sh.lagging?.includes(n.id))) problems.push("its replicas lag behind their leaders");
+			const state = n.draining ? "draining" : !n.answers ? "down" : n.condition === "live" && problems.length ? "degraded" : n.condition;
 			const requests = cell(n.ops_per_s, counts, "/s");
 			requests.classList.add("bar");
 			requests.style.setProperty("--w", (100 * n.ops_per_s / busiest).toFixed(0) + "%");
 			return make("tr", {}, make("th", { scope: "row" }, tint(make("span", { className: "dot" }), n.id), `${n.id}`, make("small", {}, n.address)),
-				make("td", { className: !n.answers ? "bad" : state === "live" ? "" : "odd" }, state), make("td", { className: "n" }, String(n.leads)),
+				make("td", { className: !n.answers ? "bad" : state === "live" ? "" : "odd" }, state, ...problems.map((p) => make("small", {}, p))), make("td", { className: "n" }, String(n.leads)),
 				make("td", { className: "n" }, String(n.replicas)), requests, cell(n.cpu, counts, "cores"), flushed(n.bytes));
 		}));
 
