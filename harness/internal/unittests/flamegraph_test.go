@@ -72,7 +72,7 @@ type drawnGraph struct {
 
 func drawFlames(t *testing.T, base, head gate.Profile, value, title string) drawnGraph {
 	t.Helper()
-	g, err := flamegraph.Compare(base, head, value)
+	g, err := flamegraph.Compare(base, head, value, flamegraph.FormatCost)
 	require.NoError(t, err)
 	var svg strings.Builder
 	require.NoError(t, g.WriteSVG(&svg, title))
@@ -169,7 +169,7 @@ func TestFlameGraphIsEmptyOnlyWithoutCostsOnBothSides(t *testing.T) {
 		base, head gate.Profile
 		want       bool
 	}{{want: true}, {cancelled, cancelled, true}, {costly, cancelled, false}, {cancelled, costly, false}} {
-		g, err := flamegraph.Compare(c.base, c.head, "cpu")
+		g, err := flamegraph.Compare(c.base, c.head, "cpu", flamegraph.FormatCost)
 		require.NoError(t, err)
 		require.Equal(t, c.want, g.IsEmpty())
 		require.NotContains(t, drawFlames(t, c.base, c.head, "cpu", "").svg, "NaN")
@@ -177,9 +177,9 @@ func TestFlameGraphIsEmptyOnlyWithoutCostsOnBothSides(t *testing.T) {
 }
 
 func TestFlameGraphRefusesOtherSampleTypes(t *testing.T) {
-	_, err := flamegraph.Compare(gate.Profile{}, flameSide("cpu", 1, 1, foldedStacks{}), "goroutine")
+	_, err := flamegraph.Compare(gate.Profile{}, flameSide("cpu", 1, 1, foldedStacks{}), "goroutine", flamegraph.FormatCost)
 	require.ErrorContains(t, err, "a profile of the head has no sample type goroutine")
-	_, err = flamegraph.Compare(gate.Profile{}, gate.Profile{}, "delay")
+	_, err = flamegraph.Compare(gate.Profile{}, gate.Profile{}, "delay", flamegraph.FormatCost)
 	require.ErrorContains(t, err, `sample type "delay"`)
 }
 

@@ -94,7 +94,7 @@ var graphTitles = map[string]string{"cpu": "CPU time", "alloc_space": "allocatio
 
 // drawFlameGraph writes the differential flame graph of a sample type of case i beside the results, and adds it to the cause.
 func (m *Experiment) drawFlameGraph(i int, c *gate.Cause, value string, base, head gate.Profile) error {
-	g, err := flamegraph.Compare(base, head, value)
+	g, err := flamegraph.Compare(base, head, value, flamegraph.FormatCost)
 	if err != nil || g.IsEmpty() || !m.JudgesChange {
 		return err
 	}

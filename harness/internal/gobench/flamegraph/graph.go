@@ -25,7 +25,11 @@ type sampleType struct {
 	unit    string // as in benchmark text, "" for a count
 	suffix  string // follows a formatted value
 	isExact bool   // the runtime counts, and does not sample
+	number  Formatter
 }
+
+// A Formatter returns a value in a unit of benchmark text, such as "1.25 µs" for ns/op.
+type Formatter func(value float64, unit string) string
 
 var sampleTypes = map[string]sampleType{
 	"cpu":         {noun: "CPU time", unit: "ns/op", suffix: "/op"},
@@ -51,11 +55,12 @@ type frame struct {
 
 // Compare merges the profiles of two sides into one tree of costs per operation. value is a sample type: "cpu", "alloc_space",
 // "inuse_space" or "goroutine".
-func Compare(base, head gate.Profile, value string) (*Graph, error) {
+func Compare(base, head gate.Profile, value string, number Formatter) (*Graph, error) {
 	t, ok := sampleTypes[value]
 	if !ok {
 		return nil, fmt.Errorf("flamegraph: sample type %q: expected cpu, alloc_space, inuse_space or goroutine", value)
 	}
+	t.number = number
 	g := &Graph{sampleType: t, root: &frame{function: "all"}}
 	for side, p := range []gate.Profile{base, head} {
 		for _, run := range p.Runs {

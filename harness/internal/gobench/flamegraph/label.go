@@ -9,7 +9,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
-	"github.com/phantomdb/phantomdb/harness/report"
 )
 
 // maxNameColumns bounds a name in a tooltip. The name of a generic function lists its type arguments, and can take kilobytes.
@@ -20,7 +19,7 @@ func (t sampleType) format(cost float64) string {
 	if t.unit == "" {
 		return textfmt.Thousands(cost)
 	}
-	return report.NumberOf(cost, t.unit).String() + t.suffix
+	return t.number(cost, t.unit) + t.suffix
 }
 
 // formatChange describes the change of a frame, such as "+250 ns/op (+25.0 %)".

@@ -1,10 +1,7 @@
 package flamegraph
 
 import (
-	"bytes"
-	"crypto/sha256"
 	_ "embed" // the page
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"html/template"
@@ -30,6 +27,9 @@ var (
 		}).Parse(pageText))
 	})
 )
+
+// FormatCost is the flamegraph.Formatter of the gate.
+func FormatCost(value float64, unit string) string { return report.NumberOf(value, unit).String() }
 
 // A pageView is the input of the HTML template.
 type pageView struct {
@@ -60,8 +60,7 @@ type pageCause struct {
 // name in Cause.FlameGraphs, as WriteSVG wrote it. A graph that cannot be read does not cost the report: the page shows the error in
 // its place.
 func WritePage(w io.Writer, r *gate.Record, readGraph func(name string) ([]byte, error)) error {
-	hash := sha256.Sum256([]byte(zoomScript))
-	v := &pageView{Record: r, State: "open", Sign: "?", ScriptHash: base64.StdEncoding.EncodeToString(hash[:])}
+	v := &pageView{Record: r, State: "open", Sign: "?", ScriptHash: ScriptHash()}
 	switch r.Status {
 	case 0:
 		v.State, v.Sign = "kept", "✓"
@@ -74,7 +73,7 @@ func WritePage(w io.Writer, r *gate.Record, readGraph func(name string) ([]byte,
 		c := pageCause{Cause: &r.Causes[i], Number: i + 1}
 		for _, name := range c.FlameGraphs {
 			svg, err := readGraph(name)
-			if err == nil && !isGraph(svg) {
+			if err == nil && !IsGraph(svg) {
 				err = errors.New("the file is incomplete, or is no flame graph of the gate")
 			}
 			if err != nil {
@@ -112,11 +111,6 @@ func WritePage(w io.Writer, r *gate.Record, readGraph func(name string) ([]byte,
 		return fmt.Errorf("flamegraph: html: %w", err)
 	}
 	return nil
-}
-
-// isGraph reports whether a file begins and ends as WriteSVG writes it. A truncated graph would swallow the rest of the page.
-func isGraph(svg []byte) bool {
-	return bytes.HasPrefix(svg, []byte(svgStart)) && bytes.HasSuffix(bytes.TrimSpace(svg), []byte("</svg>"))
 }
 
 // Name returns the benchmark, or the package if the row is on all of it.

@@ -1,7 +1,10 @@
 package flamegraph
 
 import (
+	"bytes"
+	"crypto/sha256"
 	_ "embed" // the script
+	"encoding/base64"
 	"fmt"
 	"io"
 	"math"
@@ -53,7 +56,7 @@ func (g *Graph) WriteSVG(w io.Writer, title string) error {
 	t := g.sampleType
 	fmt.Fprintf(&body, `<text x="%d" y="26" font-size="16" font-weight="600">%s</text>`+"\n", margin, escape(truncate(title, 120)))
 	fmt.Fprintf(&body, `<text x="%d" y="46">%s: %s in the base, %s in the head. Change: %s.</text>`+"\n",
-		margin, capitalize(t.noun), t.format(g.root.cost(baseSide)), t.format(g.root.cost(headSide)), t.formatChange(g.root))
+		margin, strings.ToUpper(t.noun[:1])+t.noun[1:], t.format(g.root.cost(baseSide)), t.format(g.root.cost(headSide)), t.formatChange(g.root))
 	g.writeLegend(&body, 58, largest)
 	bottom := g.writePanel(&body, 84, "Head", panels[headSide], largest)
 	bottom = g.writePanel(&body, bottom+margin, "Base", panels[baseSide], largest)
@@ -69,6 +72,17 @@ func (g *Graph) WriteSVG(w io.Writer, title string) error {
 		return fmt.Errorf("flamegraph: svg: %w", err)
 	}
 	return nil
+}
+
+// IsGraph reports whether a file begins and ends as WriteSVG writes it. A truncated graph would swallow the rest of the page.
+func IsGraph(svg []byte) bool {
+	return bytes.HasPrefix(svg, []byte(svgStart)) && bytes.HasSuffix(bytes.TrimSpace(svg), []byte("</svg>"))
+}
+
+// ScriptHash returns the SHA-256 of the graphs' script, for a content security policy.
+func ScriptHash() string {
+	hash := sha256.Sum256([]byte(zoomScript))
+	return base64.StdEncoding.EncodeToString(hash[:])
 }
 
 // writeLegend writes one line that explains the colours and the outline.
