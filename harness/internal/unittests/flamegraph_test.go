@@ -17,7 +17,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
-	"github.com/phantomdb/phantomdb/harness/internal/gobench/flamegraph"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/gatepage"
+	"github.com/phantomdb/phantomdb/harness/internal/page/flamegraph"
 	"github.com/phantomdb/phantomdb/harness/internal/page/webpage/pagetest"
 )
 
@@ -72,7 +73,7 @@ type drawnGraph struct {
 
 func drawFlames(t *testing.T, base, head gate.Profile, value, title string) drawnGraph {
 	t.Helper()
-	g, err := flamegraph.Compare(base, head, value, flamegraph.FormatCost)
+	g, err := flamegraph.Compare(base, head, value, gatepage.FormatCost)
 	require.NoError(t, err)
 	var svg strings.Builder
 	require.NoError(t, g.WriteSVG(&svg, title))
@@ -169,7 +170,7 @@ func TestFlameGraphIsEmptyOnlyWithoutCostsOnBothSides(t *testing.T) {
 		base, head gate.Profile
 		want       bool
 	}{{want: true}, {cancelled, cancelled, true}, {costly, cancelled, false}, {cancelled, costly, false}} {
-		g, err := flamegraph.Compare(c.base, c.head, "cpu", flamegraph.FormatCost)
+		g, err := flamegraph.Compare(c.base, c.head, "cpu", gatepage.FormatCost)
 		require.NoError(t, err)
 		require.Equal(t, c.want, g.IsEmpty())
 		require.NotContains(t, drawFlames(t, c.base, c.head, "cpu", "").svg, "NaN")
@@ -177,9 +178,9 @@ func TestFlameGraphIsEmptyOnlyWithoutCostsOnBothSides(t *testing.T) {
 }
 
 func TestFlameGraphRefusesOtherSampleTypes(t *testing.T) {
-	_, err := flamegraph.Compare(gate.Profile{}, flameSide("cpu", 1, 1, foldedStacks{}), "goroutine", flamegraph.FormatCost)
+	_, err := flamegraph.Compare(gate.Profile{}, flameSide("cpu", 1, 1, foldedStacks{}), "goroutine", gatepage.FormatCost)
 	require.ErrorContains(t, err, "a profile of the head has no sample type goroutine")
-	_, err = flamegraph.Compare(gate.Profile{}, gate.Profile{}, "delay", flamegraph.FormatCost)
+	_, err = flamegraph.Compare(gate.Profile{}, gate.Profile{}, "delay", gatepage.FormatCost)
 	require.ErrorContains(t, err, `sample type "delay"`)
 }
 
@@ -237,7 +238,7 @@ func gatePage(t *testing.T, graphs ...string) string {
 		Causes: []gate.Cause{{Package: "m", Benchmark: "Slow", Note: "it waits", FlameGraphs: graphs}},
 	}
 	var page strings.Builder
-	require.NoError(t, flamegraph.WritePage(&page, r, func(name string) ([]byte, error) {
+	require.NoError(t, gatepage.WritePage(&page, r, func(name string) ([]byte, error) {
 		text, ok := map[string]string{"cpu.svg": svg, "cut.svg": svg[:len(svg)/2], "other.svg": "<b>other</b></svg>"}[name]
 		if !ok {
 			return nil, fs.ErrNotExist

@@ -21,8 +21,9 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/blame"
-	"github.com/phantomdb/phantomdb/harness/internal/gobench/flamegraph"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/gatepage"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
+	"github.com/phantomdb/phantomdb/harness/internal/page/flamegraph"
 )
 
 // profileTime is the CPU time of a profiled run. ProfileRuns of them see a function with 2 % of the time in 19 of 20 cases.
@@ -94,7 +95,7 @@ var graphTitles = map[string]string{"cpu": "CPU time", "alloc_space": "allocatio
 
 // drawFlameGraph writes the differential flame graph of a sample type of case i beside the results, and adds it to the cause.
 func (m *Experiment) drawFlameGraph(i int, c *gate.Cause, value string, base, head gate.Profile) error {
-	g, err := flamegraph.Compare(base, head, value, flamegraph.FormatCost)
+	g, err := flamegraph.Compare(base, head, value, gatepage.FormatCost)
 	if err != nil || g.IsEmpty() || !m.JudgesChange {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/experiment"
-	"github.com/phantomdb/phantomdb/harness/internal/gobench/flamegraph"
+	"github.com/phantomdb/phantomdb/harness/internal/gobench/gatepage"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/threshold"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -262,7 +262,7 @@ func (m *gateRun) writeResults(r *gate.Record) error {
 // writeResults writes a record to a directory, with the benchmark text of base, head and their ratios, and prints its verdicts.
 func writeResults(c *cli.Console, s *gateSpec, dir string, r *gate.Record, texts [3]func(io.Writer) error) error {
 	page := func(w io.Writer) error {
-		return flamegraph.WritePage(w, r, func(name string) ([]byte, error) { return readFlameGraph(dir, name) })
+		return gatepage.WritePage(w, r, func(name string) ([]byte, error) { return readFlameGraph(dir, name) })
 	}
 	var forms []*benchio.Output
 	writers := append(texts[:], r.WriteJSON, r.WriteMarkdown, page)

@@ -1,4 +1,4 @@
-// Package flamegraph draws differential flame graphs of two profiles, and writes the gate's report as a page that shows them.
+// Package flamegraph draws differential flame graphs of two profiles.
 //
 // A graph draws one call tree twice, with callers above their callees. The upper panel has the widths of the head. The lower panel has
 // the widths of the base, and so shows the calls that the head no longer makes. A frame has the same colour in both panels: red if it

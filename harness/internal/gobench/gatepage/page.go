@@ -1,4 +1,4 @@
-package flamegraph
+package gatepage
 
 import (
 	_ "embed" // the page
@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/page/flamegraph"
 	"github.com/phantomdb/phantomdb/harness/internal/page/webpage"
 	"github.com/phantomdb/phantomdb/harness/measure"
 	"github.com/phantomdb/phantomdb/harness/report"
@@ -60,7 +61,7 @@ type pageCause struct {
 // name in Cause.FlameGraphs, as WriteSVG wrote it. A graph that cannot be read does not cost the report: the page shows the error in
 // its place.
 func WritePage(w io.Writer, r *gate.Record, readGraph func(name string) ([]byte, error)) error {
-	v := &pageView{Record: r, State: "open", Sign: "?", ScriptHash: ScriptHash()}
+	v := &pageView{Record: r, State: "open", Sign: "?", ScriptHash: flamegraph.ScriptHash()}
 	switch r.Status {
 	case 0:
 		v.State, v.Sign = "kept", "✓"
@@ -73,7 +74,7 @@ func WritePage(w io.Writer, r *gate.Record, readGraph func(name string) ([]byte,
 		c := pageCause{Cause: &r.Causes[i], Number: i + 1}
 		for _, name := range c.FlameGraphs {
 			svg, err := readGraph(name)
-			if err == nil && !IsGraph(svg) {
+			if err == nil && !flamegraph.IsGraph(svg) {
 				err = errors.New("the file is incomplete, or is no flame graph of the gate")
 			}
 			if err != nil {
