@@ -28,7 +28,8 @@ type logWrite struct {
 
 // Written implements raftlog.Completion. It posts the result of the write to the replica's worker, which runs logWritten.
 func (d *logWrite) Written(err error) {
-	if d.err = err; d.isTimed {
+	d.err = err
+	if d.isTimed {
 		d.writeTime = d.r.host.log.Disk().WriteTime(0) // no write runs now
 	}
 	d.r.worker.post(input{kind: inputLogWritten, h: d.r.host, r: d.r, msg: d})

@@ -21,11 +21,11 @@ import (
 
 // A batchTimes has the instants of a batch that has a metered command.
 type batchTimes struct {
-	isMetered bool
-	acks      int8   // of followers, up to those that a quorum needs
-	follower  NodeID // whose acknowledgement counted last
+	isMetered  bool
+	wasBlocked bool   // by an earlier batch, until it was proposed
+	acks       int8   // of followers, up to those that a quorum needs
+	follower   NodeID // whose acknowledgement counted last
 
-	unblocked account.Instant // when an earlier batch last made progress before this one was proposed
 	proposed  account.Instant
 	committed account.Instant // the end of the later path so far
 	apply     time.Duration
@@ -40,14 +40,14 @@ type batchTimes struct {
 
 // A replicationTimes is a replica's state for the accounts of proposals. It is owned by the worker.
 type replicationTimes struct {
-	progressed account.Instant   // when a metered batch was last written or acknowledged
-	appended   transport.Arrival // of the first entries that the follower is yet to write
+	isBlocked bool              // the next batch has had to wait for an earlier one
+	appended  transport.Arrival // of the first entries that the follower is yet to write
 }
 
 // noteProposed follows the proposal of a batch to Raft.
 func (r *replica) noteProposed(b *batch) {
 	if t := &b.times; t.isMetered {
-		t.proposed, t.unblocked = account.Now(), r.times.progressed
+		t.proposed, t.wasBlocked = account.Now(), r.times.isBlocked
 		t.writeTime = r.host.log.Disk().WriteTime(t.proposed)
 	}
 }
@@ -77,7 +77,7 @@ func (r *replica) noteWritten(w *logWrite) {
 			if now == 0 {
 				now = account.Now()
 			}
-			t.committed, t.via, t.sync, r.times.progressed = now, 0, w.writeTime-t.writeTime, now
+			t.committed, t.via, t.sync = now, 0, w.writeTime-t.writeTime
 		}
 	}
 }
@@ -98,7 +98,7 @@ func (r *replica) noteAcknowledged(m *pb.Message, from NodeID, arrival transport
 			now = account.Now()
 		}
 		t.acks++
-		t.committed, t.follower, t.via, t.sync, r.times.progressed = now, from, from, reported(m.GetCommit()), now
+		t.committed, t.follower, t.via, t.sync = now, from, from, reported(m.GetCommit())
 		there := account.Backlog{Least: reported(m.GetVote()), Slack: reported(m.GetLogTerm())}
 		t.backlog[0], t.backlog[1] = r.host.peers.find(from).link.Divide(now-t.proposed-t.sync, arrival.Backlog(now), there)
 	}
@@ -133,8 +133,10 @@ func (t *batchTimes) endWait(wait account.Wait, self NodeID) {
 	own, path := uint64(self), t.committed-t.proposed
 	parts := make(account.Parts, 0, 8).Add(account.Running, own, t.apply)
 	if t.committed != 0 && path > 0 {
-		// Behind an earlier batch a command waits for the same causes as on its own path.
-		scale := float64(path+max(0, t.unblocked-queued)) / float64(path)
+		scale := 1.0
+		if t.wasBlocked { // behind an earlier batch a command waits for the same causes as on its own path
+			scale = float64(t.committed-queued) / float64(path)
+		}
 		add := func(state account.State, node uint64, d time.Duration) {
 			d = max(0, min(d, path))
 			parts, path = parts.Add(state, node, time.Duration(float64(d)*scale)), path-d

@@ -20,8 +20,14 @@ func (r *replica) proposeBatches() {
 	if r.delayBatch() {
 		return
 	}
-	for r.canPropose() && r.proposeNext() {
+	for r.canPropose() {
+		hasProposed := r.proposeNext()
+		r.times.isBlocked = false
+		if !hasProposed {
+			return
+		}
 	}
+	r.times.isBlocked = true
 }
 
 // proposeNext gives the oldest queued batch to Raft. It returns false if there is none.

@@ -143,7 +143,7 @@ func (f *forwarding) forwardSteps(ctx context.Context, all iter.Seq[workStep]) b
 	done := len(reply.Results)
 	b := &forwardedBatch{reply: reply, steps: len(steps), failsInBlock: steps[0].kind == stepBegins && done > 0 && done < len(steps)-1}
 	now := time.Now()
-	b.parts, f.batch = slices.Clone(s.observed.stopAccount(now.Sub(began), now, nil)), b
+	b.parts, f.batch = slices.Clone(s.observed.stopAccount(now.Sub(began), now, false)), b
 	switch {
 	case reply.Err == nil:
 		s.observed.countTransactionEnd(nil, nil)

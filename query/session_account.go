@@ -63,14 +63,13 @@ func (s *Session) Metered(ctx context.Context) context.Context {
 // BeginRequest tells the session that a server has read messages of the client, which had arrived at some time. The server calls EndRequest
 // when it has answered them.
 func (s *Session) BeginRequest(arrived, read time.Time) {
-	o := &s.observed
-	if a := &o.account; o.meter != nil {
-		a.since, a.isServed, a.isTail = read, true, a.hasRest
-		if arrived.Before(a.lastEnd) { // the client has sent ahead, and the session was busy
-			arrived = a.lastEnd
-		}
-		a.backlog = read.Sub(arrived)
-		o.meter.time.Start()
+	a := &s.observed.account
+	if arrived.Before(a.lastEnd) { // the client has sent ahead, and the session was busy
+		arrived = a.lastEnd
+	}
+	a.since, a.backlog, a.isServed, a.isTail = read, read.Sub(arrived), true, a.hasRest
+	if m := s.observed.meter; m != nil {
+		m.time.Start()
 	}
 }
 
@@ -95,17 +94,17 @@ func (o *observedSession) startAccount(now time.Time) {
 	if m := o.meter.time; !m.FollowsCalls() && o.session.engine.runner.SupportsFormat(meta.FormatAccounts) {
 		m.FollowCalls()
 	}
-	if a.lead = 0; a.since.IsZero() {
-		a.since = now
+	if a.since.IsZero() {
+		a.since, a.lead = now, 0
 		o.meter.time.Start()
 	} else {
 		a.lead = now.Sub(a.since)
 	}
 }
 
-// stopAccount returns the parts of work that has ended now, and took some time since startAccount. They are valid until the next call. r is
-// its result, and may be nil.
-func (o *observedSession) stopAccount(took time.Duration, now time.Time, r *Result) account.Parts {
+// stopAccount returns the parts of work that has ended now, and took some time since startAccount. They are valid until the next call.
+// hasRest says that rows are yet to be transferred.
+func (o *observedSession) stopAccount(took time.Duration, now time.Time, hasRest bool) account.Parts {
 	a, m := &o.account, o.meter
 	if o.depth > 0 || o.session.guest != nil {
 		return nil
@@ -118,8 +117,7 @@ func (o *observedSession) stopAccount(took time.Duration, now time.Time, r *Resu
 		m.outer.AddParts(parts)
 	}
 	a.partsRoom, a.since, a.backlog, a.lastEnd = parts, time.Time{}, 0, now
-	// Other callers may do anything before they ask for the rows.
-	a.hasRest = a.isServed && r != nil && (r.More != nil || r.Copy != nil || len(r.Rows) > manyRows)
+	a.hasRest = hasRest && a.isServed // other callers may do anything before they ask for the rows
 	if a.isTail = a.hasRest; a.isTail {
 		a.since = now
 		m.time.Start()
@@ -127,29 +125,32 @@ func (o *observedSession) stopAccount(took time.Duration, now time.Time, r *Resu
 	return parts
 }
 
+// takesTimeToTransfer reports whether a result, which may be nil, has so many rows that their transfer belongs in the account.
+func (r *Result) takesTimeToTransfer() bool {
+	const manyRows = 16
+	return r != nil && (r.More != nil || r.Copy != nil || len(r.Rows) > manyRows)
+}
+
 // omitFromAccount takes the time since an instant out of the running statement's account.
 func (o *observedSession) omitFromAccount(since time.Time) { o.account.lead -= time.Since(since) }
-
-// manyRows is the size of a result from which sending it takes a noticeable time.
-const manyRows = 16
 
 // endTail adds the open interval to the last statement.
 func (o *observedSession) endTail(now time.Time) {
 	a := &o.account
 	hasRest := a.hasRest
 	a.lead = 0
-	o.session.engine.statements.AddTime(a.last, o.stopAccount(now.Sub(a.since), now, nil))
+	o.session.engine.statements.AddTime(a.last, o.stopAccount(now.Sub(a.since), now, false))
 	a.hasRest = hasRest // a portal may have more
 }
 
 // accountForLast runs a step that completes the last statement, and adds its time to that.
 func (o *observedSession) accountForLast(ctx context.Context, step func(context.Context)) {
 	ctx, _ = o.metered(ctx)
-	began := time.Now()
+	began, hasRest := time.Now(), o.account.hasRest
 	o.startAccount(began)
 	step(ctx)
 	now := time.Now()
-	o.session.engine.statements.AddTime(o.account.last, o.stopAccount(now.Sub(began), now, nil))
+	o.session.engine.statements.AddTime(o.account.last, o.stopAccount(now.Sub(began), now, hasRest))
 }
 
 // A StatementTime is where the calls of a statement on one node have spent their time.

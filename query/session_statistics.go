@@ -64,7 +64,7 @@ func (o *observedSession) countStatement(st *statement, began time.Time, cost cl
 		o.countTransactionEnd(r, err)
 	}
 	took := now.Sub(began)
-	o.countCall(st, took, cost, o.stopAccount(took, now, r), r, err)
+	o.countCall(st, took, cost, o.stopAccount(took, now, r.takesTimeToTransfer()), r, err)
 }
 
 // countCall counts a statement, and logs it if it is slow. The origin counts those of forwarded work, like its transaction.

@@ -57,7 +57,7 @@ func (t *Tx) requestGet(ctx context.Context, service, key string) (protocol.KeyR
 func (t *Tx) requestGetAt(ctx context.Context, service string, g protocol.GetRequest) (protocol.KeyRead, error) {
 	key := g.Key
 	if service == protocol.ServiceGet {
-		if s := t.localLeaseholder(key, key); s != nil && s.PrepareSnapshotRead(&g.ReadView) == nil {
+		if s := t.localLeaseholder(key, key); s != nil && s.PrepareSnapshotRead(ctx, &g.ReadView) == nil {
 			if read, err := s.Get(ctx, &g); isFinal(err) {
 				return read, err
 			}
@@ -76,7 +76,7 @@ func (t *Tx) requestGetAt(ctx context.Context, service string, g protocol.GetReq
 // requestLock locks and reads a key at its leaseholder.
 func (t *Tx) requestLock(ctx context.Context, g *protocol.LockRequest) (protocol.KeyRead, error) {
 	defer t.noteWaiting(g.Key).End()
-	if s := t.localLeaseholder(g.Key, g.Key); s != nil && s.PrepareRead(g.At) == nil {
+	if s := t.localLeaseholder(g.Key, g.Key); s != nil && s.PrepareRead(ctx, g.At) == nil {
 		g.Confined = t.isConfinedTo(s.Span())
 		if read, err := s.LockAndMark(ctx, g); isFinal(err) {
 			return read, err
@@ -207,7 +207,7 @@ func (t *Tx) GetLocal(ctx context.Context, keys []string, visit func(key string,
 		return 0, nil
 	}
 	s := t.localLeaseholder(keys[0], keys[len(keys)-1])
-	if s == nil || s.PrepareSnapshotRead(&protocol.ReadView{Txn: t.id.Key, At: t.at}) != nil {
+	if s == nil || s.PrepareSnapshotRead(ctx, &protocol.ReadView{Txn: t.id.Key, At: t.at}) != nil {
 		return 0, nil
 	}
 	if err := t.observeKeys(ctx, keys[0]); err != nil {

@@ -58,7 +58,7 @@ func (t *Tx) scanLocally(ctx context.Context, spans []meta.Span, keys []string, 
 		return nil, false, fmt.Errorf("txn: scan: key %q is in none of the spans", keys[i])
 	}
 	s := t.leaseholderOf(spans[0].Start)
-	if s == nil || !s.AdmitsSpans(t.clientNode(), spans) || s.PrepareSnapshotRead(&protocol.ReadView{Txn: t.id.Key, At: t.at}) != nil {
+	if s == nil || !s.AdmitsSpans(t.clientNode(), spans) || s.PrepareSnapshotRead(ctx, &protocol.ReadView{Txn: t.id.Key, At: t.at}) != nil {
 		return nil, false, nil
 	}
 	if err := t.observeKeys(ctx, spans[0].Start); err != nil {

@@ -28,9 +28,10 @@ type Meter struct {
 	interval atomic.Uint32 // counts the calls of Start and Stop
 	charged  atomic.Int64  // the length of the longest chain of waits; written under mu
 
-	mu    sync.Mutex
-	waits Parts // guarded by mu
-	room  [4]Part
+	mu        sync.Mutex
+	waits     Parts // guarded by mu
+	room      [4]Part
+	abandoned Part // guarded by mu; the last call of the interval that has ended without a response
 }
 
 // NewMeter returns a meter of a node for work in a context.
@@ -119,7 +120,7 @@ func (m *Meter) takeWaits(parts Parts, length time.Duration) (Parts, time.Durati
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	parts = parts.addWithin(m.waits, length)
-	m.waits = m.waits[:0]
+	m.waits, m.abandoned = m.waits[:0], Part{}
 	return parts, max(0, length-time.Duration(m.charged.Swap(0)))
 }
 
@@ -208,6 +209,36 @@ func (w Wait) EndAt(state State, node uint64) {
 	}
 }
 
+// Abandon ends the wait for a node that has not responded, as OtherNodes. ExplainAbandoned can correct that.
+func (w Wait) Abandon(node uint64) {
+	if w.meter == nil {
+		return
+	}
+	charged := w.charge(Now()-w.began, nil, OtherNodes, node)
+	w.meter.mu.Lock()
+	defer w.meter.mu.Unlock()
+	if charged > 0 {
+		w.meter.abandoned = Part{OtherNodes, node, charged}
+	}
+}
+
+// ExplainAbandoned gives the last abandoned wait another state, for a caller that knows what its request was waiting for.
+func (m *Meter) ExplainAbandoned(state State) {
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i := range m.waits {
+		if p := &m.waits[i]; p.State == OtherNodes && p.Node == m.abandoned.Node {
+			moved := min(p.Time, m.abandoned.Time)
+			p.Time -= moved
+			m.waits, m.abandoned = m.waits.Add(state, p.Node, moved), Part{}
+			return
+		}
+	}
+}
+
 // EndDivided ends a wait at an instant. The time that its known parts leave is in the given state at the given node.
 func (w Wait) EndDivided(at Instant, known Parts, rest State, node uint64) {
 	if w.meter != nil {
@@ -215,21 +246,31 @@ func (w Wait) EndDivided(at Instant, known Parts, rest State, node uint64) {
 	}
 }
 
+// EndLike ends a wait for the work of another request, in the proportions of that work's parts. Without any it is OtherNodes.
+func (w Wait) EndLike(parts Parts) {
+	if w.meter == nil {
+		return
+	}
+	length := Now() - w.began
+	w.charge(length, Parts(nil).AddScaled(parts, float64(length)/float64(max(parts.Total(), 1))), OtherNodes, w.meter.node)
+}
+
 // uncharged returns by how much a wait of a length extends the longest chain of waits, as in a Lamport clock.
 func (w Wait) uncharged(length time.Duration) time.Duration {
 	return max(0, w.before+length-time.Duration(w.meter.charged.Load()))
 }
 
-func (w Wait) charge(length time.Duration, known Parts, rest State, node uint64) {
+// charge adds a wait of a length, and returns how much of it counts.
+func (w Wait) charge(length time.Duration, known Parts, rest State, node uint64) time.Duration {
 	m := w.meter
 	if length <= 0 {
-		return
+		return 0
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	room := w.uncharged(length)
 	if room == 0 || m.interval.Load() != w.interval {
-		return
+		return 0
 	}
 	if m.waits == nil {
 		m.waits = m.room[:0]
@@ -238,4 +279,5 @@ func (w Wait) charge(length time.Duration, known Parts, rest State, node uint64)
 	// Concurrent waits may have taken some of its time. It is not known which of its parts, so all shrink alike.
 	share := min(time.Duration(float64(known.Total())*float64(room)/float64(length)), room)
 	m.waits = m.waits.addWithin(known, share).Add(rest, node, room-share)
+	return room
 }

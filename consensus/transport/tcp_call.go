@@ -81,9 +81,13 @@ func (t *TCP) Call(ctx context.Context, to NodeID, svc string, req []byte) ([]by
 
 // endWait ends the wait for a call, and returns its response. The time that the response does not explain is the network's.
 func (c *callClient) endWait(wait account.Wait, r callResult) ([]byte, error) {
+	if r.err != nil {
+		wait.Abandon(uint64(c.to))
+		return nil, r.err
+	}
 	if !r.isMetered {
 		wait.EndAt(account.OtherNodes, uint64(c.to))
-		return r.data, r.err
+		return r.data, nil
 	}
 	d := codec.Read(r.data)
 	micros := func() time.Duration { return time.Duration(min(d.Uvarint(), math.MaxInt64/4000)) * time.Microsecond }

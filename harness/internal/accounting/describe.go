@@ -18,7 +18,8 @@ import (
 func (b *Bottleneck) Finding(isClosedLoop bool) finding.Finding {
 	a := b.account
 	f := finding.Finding{Kind: string(b.Kind), Share: b.Share, Evidence: b.Locate()}
-	if f.Summary, f.Next = b.words(); b.Kind == KindNone {
+	f.Summary, f.Next = b.words()
+	if b.Kind == KindNone {
 		return f
 	}
 	if b.Statement != "" {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/catalogedit"
@@ -322,8 +323,10 @@ func (c *Cluster) endLeases(ctx context.Context, subject string) error {
 			return nil // the last lease has expired, and no new one can begin
 		}
 		t := time.NewTimer(due.Sub(at) + time.Millisecond)
+		wait := account.Begin(ctx)
 		select {
 		case <-t.C:
+			wait.End(account.Locks)
 		case <-ctx.Done():
 			t.Stop()
 			return ctx.Err()

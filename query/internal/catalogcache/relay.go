@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/wire"
@@ -174,8 +175,10 @@ func parentOf(self txn.NodeID, nodes []*meta.Node) txn.NodeID {
 // lease barrier.
 func (c *Cluster) observe(ctx context.Context, id uint32) (o *observation, err error) {
 	state := c.relay.use(id)
+	wait := account.Begin(ctx)
 	select {
 	case state.token <- struct{}{}:
+		wait.End(account.OtherNodes)
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}

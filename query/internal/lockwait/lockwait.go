@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -33,14 +34,17 @@ func HasTimeout(ctx context.Context) bool { return ctx.Value(lockTimeoutKey{}) !
 
 // Await runs a request that may wait for a lock, for lock_timeout at most.
 func Await(ctx context.Context, request func(ctx context.Context) error) error {
-	d, _ := ctx.Value(lockTimeoutKey{}).(time.Duration)
-	if d == 0 {
-		return request(ctx)
+	if d, _ := ctx.Value(lockTimeoutKey{}).(time.Duration); d > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, d, errLockTimeout)
+		defer cancel()
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, d, errLockTimeout)
-	defer cancel()
 	err := request(ctx)
-	if err != nil && errors.Is(context.Cause(ctx), errLockTimeout) {
+	if err == nil || ctx.Err() == nil {
+		return err
+	}
+	account.Of(ctx).ExplainAbandoned(account.Locks) // a leaseholder on another node has not said so
+	if errors.Is(context.Cause(ctx), errLockTimeout) {
 		return sqlstate.New(sqlstate.LockNotAvailable, "canceling statement due to lock timeout")
 	}
 	return err

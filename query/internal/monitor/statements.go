@@ -120,7 +120,8 @@ func (c *Statements) Count(call *Call, key []byte) (*StatementCount, []byte) {
 	}
 	entry.mu.Lock()
 	defer entry.mu.Unlock()
-	if entry.parts = entry.parts.AddAll(call.Parts); len(call.Parts) > 0 {
+	if call.Parts != nil {
+		entry.parts = entry.parts.AddAll(call.Parts)
 		entry.runs++
 	}
 	if !call.HasFailed {

@@ -26,7 +26,8 @@ type StatementTime struct {
 
 // AddTime adds to the account of a statement, which may be nil.
 func (c *Statements) AddTime(entry *StatementCount, parts account.Parts) {
-	if entry = cmp.Or(entry, &c.unlisted); len(parts) > 0 {
+	if len(parts) > 0 {
+		entry = cmp.Or(entry, &c.unlisted)
 		entry.mu.Lock()
 		defer entry.mu.Unlock()
 		entry.parts = entry.parts.AddAll(parts)

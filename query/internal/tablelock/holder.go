@@ -78,6 +78,7 @@ func (h *Holder) Lock(ctx context.Context, list []Request, noWait bool) (acquire
 	if list = h.Lacks(list); len(list) == 0 {
 		return false, nil
 	}
+	defer account.Begin(ctx).End(account.Locks)
 	mark := h.Tx.MarkLocks()
 	o, err := h.openGate(ctx, list)
 	if err != nil {
@@ -197,7 +198,6 @@ func (o *opening) announce(ctx context.Context) error {
 // confirm asks the nodes again after the shard has granted the locks. A shard may release a writer's lock before the writer's node learns of
 // the commit. The holder keeps its locks for that long: otherwise the next writers would pass it each time.
 func (o *opening) confirm(ctx context.Context) error {
-	defer account.Begin(ctx).End(account.Locks)
 	for pause := time.Millisecond; ; pause *= 2 {
 		if err := o.announce(ctx); err != nil || !o.conflicts || pause > maxConfirmPause {
 			return err

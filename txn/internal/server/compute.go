@@ -35,7 +35,7 @@ func (p *Participant) runProgram(ctx context.Context, s *Leaseholder, span meta.
 	if program == nil {
 		return nil, fmt.Errorf("txn: node %d has no program %q", atomicptr.Load(&p.node).ID(), c.Program)
 	}
-	if err := s.PrepareSnapshotRead(&c.ReadView); err != nil {
+	if err := s.PrepareSnapshotRead(ctx, &c.ReadView); err != nil {
 		return protocol.EncodeRefusal(nil, err)
 	}
 	rows := idleRows.Get().(*Rows) //nolint:forcetypeassert // the pool has no others

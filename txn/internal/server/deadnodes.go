@@ -65,7 +65,7 @@ func (s *Leaseholder) fenceNodes(nodes map[nodeEpoch]bool) error {
 	if len(b) == n {
 		return nil
 	}
-	a, err := s.propose(b)
+	a, err := s.propose(s.ctx, b)
 	if err == nil {
 		err = verdictError(a, nil)
 	}
@@ -141,7 +141,7 @@ func (s *Leaseholder) resolveByAnchor(list []*mvcc.Intent) error {
 	if len(ended) == 0 {
 		return nil
 	}
-	a, err := s.propose(c)
+	a, err := s.propose(s.ctx, c)
 	if err == nil {
 		err = verdictError(a, nil)
 	}

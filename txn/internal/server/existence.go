@@ -18,7 +18,7 @@ func (p *Participant) serveExist(ctx context.Context, s *Leaseholder, q *cluster
 	if err != nil {
 		return nil, err
 	}
-	if err := s.PrepareSnapshotRead(&a.ReadView); err != nil {
+	if err := s.PrepareSnapshotRead(ctx, &a.ReadView); err != nil {
 		return protocol.EncodeRefusal(nil, err)
 	}
 	return protocol.EncodeRefusal(s.exist(ctx, q.Span, &a))

@@ -52,7 +52,7 @@ func (s *Leaseholder) raiseThreshold(now hlc.Timestamp) error {
 		return err
 	}
 	h := s.header()
-	_, err := s.propose(mvcc.AppendThreshold(mvcc.AppendHeader(nil, &h), min(closed, limit.at))) // a new protection may refuse it
+	_, err := s.propose(s.ctx, mvcc.AppendThreshold(mvcc.AppendHeader(nil, &h), min(closed, limit.at))) // a new protection may refuse it
 	return err
 }
 

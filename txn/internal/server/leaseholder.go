@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -67,6 +68,7 @@ type Leaseholder struct {
 	cancel         context.CancelCauseFunc
 	closed         atomic.Uint64       // highest closed timestamp sent with a command
 	recording      chan struct{}       // has a token while recordRead or recordTable proposes a command
+	lastRecording  account.Parts       // guarded by recording; where the last command of its holder has waited
 	prewriting     *semaphore.Weighted // see maxPrewritingBytes
 	closer         closeLimiter
 	cleared        atomic.Value                // the clearedSpan of the last call of clear
@@ -215,22 +217,21 @@ func (s *Leaseholder) readToRecord(at hlc.Timestamp) hlc.Timestamp {
 // recordRead records in the log that keys were read at a timestamp ahead of the node's clock. The
 // next leaseholder assumes reads only up to its own clock. Reads ahead of the clock come from nodes
 // whose clocks are ahead, or follow the first writes of a new lease.
-func (s *Leaseholder) recordRead(at hlc.Timestamp) error {
+func (s *Leaseholder) recordRead(ctx context.Context, at hlc.Timestamp) error {
 	if s.readToRecord(at) == 0 {
 		return nil
 	}
-	select {
-	case s.recording <- struct{}{}:
-		defer func() { <-s.recording }()
-	case <-s.ctx.Done():
-		return errLeaseEnded
+	ctx, end, err := s.beginRecording(ctx)
+	if err != nil {
+		return err
 	}
+	defer end()
 	if s.readToRecord(at) == 0 {
 		return nil
 	}
 	h := s.header()
 	h.Reads = max(at, s.p.monitor.Wall().Add(s.p.clock.Bound())) // covers later reads too
-	a, err := s.propose(mvcc.AppendHeader(nil, &h))
+	a, err := s.propose(ctx, mvcc.AppendHeader(nil, &h))
 	if errors.Is(err, consensus.ErrUnknown) {
 		return errLeaseEnded // recording reads twice does no harm
 	}
@@ -240,21 +241,42 @@ func (s *Leaseholder) recordRead(at hlc.Timestamp) error {
 	return err
 }
 
+// beginRecording waits for the turn to record something in the log that concurrent requests need too. Until end, the caller's waits must be
+// in the returned context: those who have waited for its turn then have the same causes in their accounts.
+func (s *Leaseholder) beginRecording(ctx context.Context) (_ context.Context, end func(), err error) {
+	wait := account.Begin(ctx)
+	select {
+	case s.recording <- struct{}{}:
+	case <-s.ctx.Done():
+		return nil, nil, errLeaseEnded
+	}
+	wait.EndLike(s.lastRecording)
+	meter, began := account.NewMeter(ctx, uint64(s.r.Node().ID())), account.Now()
+	return meter.Context(), func() {
+		parts := meter.Stop(account.Now()-began, nil)
+		account.Of(ctx).AddParts(parts)
+		if slices.ContainsFunc(parts, func(p account.Part) bool { return p.State != account.Running }) { // otherwise nothing was left to record
+			s.lastRecording = parts
+		}
+		<-s.recording
+	}, nil
+}
+
 // PrepareRead advances the node's clock to a read timestamp, and makes sure that the next
 // leaseholder will respect the read.
-func (s *Leaseholder) PrepareRead(at hlc.Timestamp) error {
+func (s *Leaseholder) PrepareRead(ctx context.Context, at hlc.Timestamp) error {
 	if err := s.p.monitor.Observe(at); err != nil {
 		return err
 	}
-	return s.recordRead(at)
+	return s.recordRead(ctx, at)
 }
 
 // PrepareSnapshotRead is PrepareRead for a read without a lock, which may miss later versions. It may return a *Refusal.
-func (s *Leaseholder) PrepareSnapshotRead(v *protocol.ReadView) error {
+func (s *Leaseholder) PrepareSnapshotRead(ctx context.Context, v *protocol.ReadView) error {
 	if err := s.p.monitor.CheckBegunInTime(v); err != nil {
 		return err
 	}
-	return s.PrepareRead(v.At)
+	return s.PrepareRead(ctx, v.At)
 }
 
 // lockMode returns the lock that a kind of write needs. A deletion also excludes lock.KeyShared, once all nodes know these modes.
@@ -343,13 +365,8 @@ func (s *Leaseholder) writeHeader() mvcc.Header {
 
 // propose proposes a command. It waits for the result even if the request has ended, because the
 // latches must be held until the command is applied. If the outcome is unknown, the lease ends, so
-// that the command cannot be applied later.
-func (s *Leaseholder) propose(b []byte) (mvcc.Answer, error) {
-	return s.decodeProposalResult(s.r.Propose(s.leadership, s.generation, consensus.Command{Data: b}))
-}
-
-// proposeAccounted is propose for a request whose account gets the wait.
-func (s *Leaseholder) proposeAccounted(ctx context.Context, b []byte) (mvcc.Answer, error) {
+// that the command cannot be applied later. ctx only has the account that gets the wait.
+func (s *Leaseholder) propose(ctx context.Context, b []byte) (mvcc.Answer, error) {
 	return s.decodeProposalResult(s.r.Propose(s.leadership, s.generation, consensus.Command{Data: b, Meter: account.Of(ctx)}))
 }
 

@@ -156,7 +156,7 @@ func (s *Leaseholder) evaluateAndPropose(ctx context.Context, txn id.Txn, keys [
 		if e.Put.Status == commit.Committed && l.Record.Status == commit.Pending {
 			h.Writer = txn.Key // the command is rejected if the node was fenced or the transaction has expired
 		}
-		a, err := s.proposeAccounted(ctx, appendEffect(mvcc.AppendHeader(make([]byte, 0, 256), &h), txn, &e))
+		a, err := s.propose(ctx, appendEffect(mvcc.AppendHeader(make([]byte, 0, 256), &h), txn, &e))
 		switch {
 		case err == nil && (a.Verdict == mvcc.Fenced || a.Verdict == mvcc.Expired):
 			continue // this is permanent, and the next evaluation sees it

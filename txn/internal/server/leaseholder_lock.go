@@ -20,7 +20,7 @@ func (p *Participant) serveLock(ctx context.Context, s *Leaseholder, q *cluster.
 	if err != nil {
 		return nil, err
 	}
-	if err := s.PrepareRead(g.At); err != nil {
+	if err := s.PrepareRead(ctx, g.At); err != nil {
 		return nil, err
 	}
 	read, err := s.LockAndMark(ctx, &g)

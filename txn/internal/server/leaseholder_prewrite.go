@@ -257,18 +257,18 @@ func (s *Leaseholder) conflictingProvisional(
 
 // serveResolveProvisional serves a request to commit a transaction's provisional versions at a timestamp, or to abort them
 // if that is 0.
-func (p *Participant) serveResolveProvisional(_ context.Context, s *Leaseholder, q *cluster.Request) ([]byte, error) {
+func (p *Participant) serveResolveProvisional(ctx context.Context, s *Leaseholder, q *cluster.Request) ([]byte, error) {
 	outcome, err := protocol.ParseResolveProvisional(q.Body)
 	if err != nil {
 		return nil, err
 	}
-	return protocol.EncodeRefusal(protocol.Ack{}.Encode(), s.resolveProvisional(outcome.Txn, outcome.TS))
+	return protocol.EncodeRefusal(protocol.Ack{}.Encode(), s.resolveProvisional(ctx, outcome.Txn, outcome.TS))
 }
 
 // resolveProvisional makes the provisional versions of a transaction valid from its commit timestamp on, or never if ts is
 // 0. It replicates that outcome, and releases the transaction's lock. After an abort no late request can write for it. It
 // does nothing if the store knows the outcome already, or for a commit without versions here.
-func (s *Leaseholder) resolveProvisional(txn id.Key, ts hlc.Timestamp) error {
+func (s *Leaseholder) resolveProvisional(ctx context.Context, txn id.Key, ts hlc.Timestamp) error {
 	if p := s.store.Provisional(txn); p != nil && !p.Open() || p == nil && ts != 0 {
 		return s.CheckActive()
 	}
@@ -276,7 +276,7 @@ func (s *Leaseholder) resolveProvisional(txn id.Key, ts hlc.Timestamp) error {
 		s.abortInLockTable(id.Txn{Key: txn}, "")
 	}
 	h := s.header()
-	a, err := s.propose(mvcc.AppendOutcome(mvcc.AppendHeader(nil, &h), txn, ts))
+	a, err := s.propose(ctx, mvcc.AppendOutcome(mvcc.AppendHeader(nil, &h), txn, ts))
 	if err == nil {
 		err = verdictError(a, nil)
 	}
@@ -383,7 +383,7 @@ func (s *Leaseholder) discardAbortedVersions(p *mvcc.Provisional) (left bool, er
 // proposeChange proposes a command that writes for no transaction. add appends its operations to the header.
 func (s *Leaseholder) proposeChange(add func(b []byte) []byte) error {
 	h := s.header()
-	a, err := s.propose(add(mvcc.AppendHeader(nil, &h)))
+	a, err := s.propose(s.ctx, add(mvcc.AppendHeader(nil, &h)))
 	if err == nil {
 		err = verdictError(a, nil)
 	}

@@ -343,7 +343,7 @@ func (s *Leaseholder) recoverTxn(txn id.Txn) {
 	case commit.Pending, commit.Staging:
 		return
 	}
-	if err := s.resolveProvisional(txn.Key, ts); err != nil {
+	if err := s.resolveProvisional(s.ctx, txn.Key, ts); err != nil {
 		s.p.o.Logger.Debug("txn: cannot resolve the provisional versions of a transaction", "txn", txn, "err", err)
 	}
 }

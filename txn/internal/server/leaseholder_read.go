@@ -21,7 +21,7 @@ func (p *Participant) serveGet(ctx context.Context, s *Leaseholder, q *cluster.R
 	if err != nil {
 		return nil, err
 	}
-	if err := s.PrepareSnapshotRead(&g.ReadView); err != nil {
+	if err := s.PrepareSnapshotRead(ctx, &g.ReadView); err != nil {
 		return protocol.EncodeRefusal(nil, err)
 	}
 	read, err := s.Get(ctx, &g)
@@ -176,7 +176,7 @@ func (p *Participant) serveScan(ctx context.Context, s *Leaseholder, q *cluster.
 	if err != nil {
 		return nil, err
 	}
-	if err := s.PrepareSnapshotRead(&g.ReadView); err != nil {
+	if err := s.PrepareSnapshotRead(ctx, &g.ReadView); err != nil {
 		return protocol.EncodeRefusal(nil, err)
 	}
 	return protocol.EncodeRefusal(s.scan(ctx, &g, q.From))
@@ -274,7 +274,7 @@ func (p *Participant) serveGetMany(ctx context.Context, s *Leaseholder, q *clust
 	if err != nil {
 		return nil, err
 	}
-	if err := s.PrepareSnapshotRead(&a.ReadView); err != nil {
+	if err := s.PrepareSnapshotRead(ctx, &a.ReadView); err != nil {
 		return protocol.EncodeRefusal(nil, err)
 	}
 	reply := protocol.NewGetManyReply()

@@ -28,7 +28,7 @@ func (p *Participant) serveRefresh(ctx context.Context, s *Leaseholder, q *clust
 // Refresh validates the reads and guards of a transaction at a later timestamp, under latches, and records them in the
 // timestamp cache.
 func (s *Leaseholder) Refresh(ctx context.Context, c *protocol.RefreshRequest) error {
-	if err := s.PrepareRead(c.At); err != nil {
+	if err := s.PrepareRead(ctx, c.At); err != nil {
 		return err
 	}
 	var few [fewLatches]latch.Want

@@ -103,7 +103,7 @@ func (s *Leaseholder) executeOnce(ctx context.Context, m commit.Request) (reply 
 			break
 		}
 		// Intents that no longer exist cannot come back, so no evaluation is needed.
-		reply, err = commit.ResolveReply{Keys: m.Keys}, s.commitIntents(m)
+		reply, err = commit.ResolveReply{Keys: m.Keys}, s.commitIntents(ctx, m)
 	case commit.Forget:
 		s.queueRecordDeletion(m.Txn)
 		reply = commit.ForgetReply{}
@@ -122,12 +122,12 @@ func (s *Leaseholder) abortInLockTable(txn id.Txn, key string) {
 
 // commitIntents turns a transaction's intents into versions, and releases their locks. Its command also carries the queued
 // deletions of records.
-func (s *Leaseholder) commitIntents(m commit.Resolve) error {
+func (s *Leaseholder) commitIntents(ctx context.Context, m commit.Resolve) error {
 	h := s.writeHeader()
 	e := commit.Effect{Commit: m.Keys, CommitTS: m.TS}
 	c := appendEffect(mvcc.AppendHeader(make([]byte, 0, 64+64*len(m.Keys)), &h), m.Txn, &e)
 	c = s.appendRecordDeletions(c)
-	a, err := s.propose(c)
+	a, err := s.propose(ctx, c)
 	if err == nil {
 		err = verdictError(a, nil)
 	}
@@ -177,7 +177,7 @@ func (s *Leaseholder) proposeRecordDeletions() error {
 	if b = s.appendRecordDeletions(b); len(b) == n {
 		return nil
 	}
-	a, err := s.propose(b)
+	a, err := s.propose(s.ctx, b)
 	if err == nil {
 		err = verdictError(a, nil)
 	}

@@ -112,7 +112,7 @@ func (s *Leaseholder) checkRiders() {
 		s.p.background.Go(func() {
 			h := s.writeHeader()
 			c, riders := s.appendRiders(mvcc.AppendHeader(nil, &h))
-			a, err := s.propose(c)
+			a, err := s.propose(s.ctx, c)
 			s.endRides(riders, err == nil && a.Verdict == mvcc.Done)
 		})
 	}

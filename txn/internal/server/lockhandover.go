@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
@@ -58,7 +59,7 @@ func (s *Leaseholder) newGrant(ctx context.Context, fenced bool) (lock.Grant, er
 		if !fenced && !s.p.CanFence() {
 			return 0, nil
 		}
-		if err := s.recordTable(); err != nil {
+		if err := s.recordTable(ctx); err != nil {
 			return 0, err
 		}
 	}
@@ -66,18 +67,17 @@ func (s *Leaseholder) newGrant(ctx context.Context, fenced bool) (lock.Grant, er
 }
 
 // recordTable records the lock table in the log, unless another request has.
-func (s *Leaseholder) recordTable() error {
-	select {
-	case s.recording <- struct{}{}:
-		defer func() { <-s.recording }()
-	case <-s.ctx.Done():
-		return errLeaseEnded
+func (s *Leaseholder) recordTable(ctx context.Context) error {
+	ctx, end, err := s.beginRecording(ctx)
+	if err != nil {
+		return err
 	}
+	defer end()
 	if s.isTableRecorded.Load() {
 		return nil
 	}
 	h := s.header()
-	c := consensus.Command{Data: s.appendLockTable(mvcc.AppendHeader(nil, &h)), Format: protocol.FormatLockFence}
+	c := consensus.Command{Data: s.appendLockTable(mvcc.AppendHeader(nil, &h)), Format: protocol.FormatLockFence, Meter: account.Of(ctx)}
 	a, err := s.decodeProposalResult(s.r.Propose(s.leadership, s.generation, c))
 	if errors.Is(err, consensus.ErrUnknown) {
 		return errLeaseEnded // the request has no lock yet

@@ -30,7 +30,7 @@ func (s *Leaseholder) answerLockMany(ctx context.Context, q *cluster.Request, va
 	if c.Values = values; err != nil {
 		return nil, err
 	}
-	if err := s.PrepareRead(c.At); err != nil {
+	if err := s.PrepareRead(ctx, c.At); err != nil {
 		return nil, err
 	}
 	return protocol.EncodeRefusal(s.lockMany(ctx, q.Span, &c, q.From))

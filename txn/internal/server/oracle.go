@@ -37,7 +37,7 @@ func (s *Leaseholder) newOracle() (*hlc.Oracle, error) {
 		Reserve: func(_ context.Context, upTo hlc.Timestamp) error {
 			h := s.header()
 			h.Reads = upTo
-			a, err := s.propose(mvcc.AppendHeader(nil, &h))
+			a, err := s.propose(s.ctx, mvcc.AppendHeader(nil, &h))
 			if err == nil {
 				err = verdictError(a, nil)
 			}

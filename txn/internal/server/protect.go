@@ -31,7 +31,7 @@ func (p *Participant) serveProtect(_ context.Context, s *Leaseholder, q *cluster
 	} else {
 		b = mvcc.AppendProtect(b, g.Name, g.At, g.Until)
 	}
-	a, err := s.propose(b)
+	a, err := s.propose(s.ctx, b)
 	switch {
 	case err != nil:
 		return nil, err

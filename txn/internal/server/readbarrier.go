@@ -41,7 +41,7 @@ func (p *Participant) serveReadBarrier(ctx context.Context, s *Leaseholder, q *c
 	if err != nil {
 		return nil, err
 	}
-	if err := s.PrepareSnapshotRead(&v); err != nil {
+	if err := s.PrepareSnapshotRead(ctx, &v); err != nil {
 		return protocol.EncodeRefusal(nil, err)
 	}
 	b, err := s.readBarrier(ctx, &v)
@@ -72,7 +72,7 @@ func (p *Participant) serveBarriers(ctx context.Context, from consensus.NodeID, 
 	v, earliest := protocol.ReadView{At: q.At}, protocol.ReadView{At: q.Earliest}
 	for _, shardID := range q.Shards {
 		s := p.activeLeaseholder(shardID)
-		if s == nil || !s.admits(ctx, from, s.span) || p.monitor.CheckBegunInTime(&earliest) != nil || s.PrepareRead(v.At) != nil {
+		if s == nil || !s.admits(ctx, from, s.span) || p.monitor.CheckBegunInTime(&earliest) != nil || s.PrepareRead(ctx, v.At) != nil {
 			return nil, nil
 		}
 		b, err := s.readBarrier(noWait, &v)

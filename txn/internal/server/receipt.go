@@ -51,13 +51,13 @@ func (p *Participant) serveReceipt(ctx context.Context, s *Leaseholder, q *clust
 	if err := s.checkReceipt(r); err != nil {
 		return protocol.EncodeRefusal(nil, err)
 	}
-	return protocol.Ack{}.Encode(), s.proposeOperations(appendReceiptRecord(r, nil))
+	return protocol.Ack{}.Encode(), s.proposeOperations(ctx, appendReceiptRecord(r, nil))
 }
 
 // proposeOperations proposes a command without a writer, and waits for its result.
-func (s *Leaseholder) proposeOperations(operations []byte) error {
+func (s *Leaseholder) proposeOperations(ctx context.Context, operations []byte) error {
 	h := s.header()
-	a, err := s.propose(append(mvcc.AppendHeader(nil, &h), operations...))
+	a, err := s.propose(ctx, append(mvcc.AppendHeader(nil, &h), operations...))
 	if err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func (p *Participant) serveFenceTicket(ctx context.Context, s *Leaseholder, q *c
 		return nil, err
 	}
 	defer guard.Release()
-	if err := s.proposeOperations(mvcc.AppendPreventIntent(nil, ticket.Key, ticket.Anchor)); err != nil {
+	if err := s.proposeOperations(ctx, mvcc.AppendPreventIntent(nil, ticket.Key, ticket.Anchor)); err != nil {
 		return nil, err
 	}
 	r, err := s.storedReceipt(ticket)

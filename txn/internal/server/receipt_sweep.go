@@ -116,7 +116,7 @@ func (s *Leaseholder) removeReceipts(tickets []id.Txn, open map[uint64]map[id.Ke
 		for _, t := range some {
 			b = mvcc.AppendDeleteRecord(b, t)
 		}
-		if err := s.proposeOperations(b); err != nil {
+		if err := s.proposeOperations(s.ctx, b); err != nil {
 			return err
 		}
 	}

@@ -102,7 +102,7 @@ func (p *Participant) SupersedeLease(ctx context.Context, r *cluster.Replica) (e
 	if err != nil {
 		return nil, err
 	}
-	_, err = s.propose(mvcc.AppendLease(mvcc.AppendHeader(nil, &mvcc.Header{}), s.lease+1))
+	_, err = s.propose(ctx, mvcc.AppendLease(mvcc.AppendHeader(nil, &mvcc.Header{}), s.lease+1))
 	return func() bool { return s.CheckActive() != nil }, err
 }
 
@@ -294,7 +294,7 @@ func (p *Participant) StreamToStore(ctx context.Context, r *cluster.Replica, txn
 	}
 	h := s.header()
 	h.Writer, h.TS = txn.Key, txn.Start
-	a, err := s.propose(mvcc.AppendProvisional(mvcc.AppendHeader(nil, &h), txn.Anchor, block.Pack()))
+	a, err := s.propose(ctx, mvcc.AppendProvisional(mvcc.AppendHeader(nil, &h), txn.Anchor, block.Pack()))
 	return errors.Join(err, verdictError(a, nil))
 }
 
@@ -334,7 +334,7 @@ func (p *Participant) ProposeAfter(ctx context.Context, r *cluster.Replica, mean
 	}
 	meanwhile()
 	h := s.header()
-	_, err = s.propose(mvcc.AppendHeader(nil, &h))
+	_, err = s.propose(ctx, mvcc.AppendHeader(nil, &h))
 	return err
 }
 
@@ -359,7 +359,7 @@ func (p *Participant) LookForStaleLeaseholders() (recovers bool) {
 // NameLockTable gives the lock table of a key's shard a second ID, from which its grants count on. Both are otherwise random.
 func (p *Participant) NameLockTable(key string, name uint64) error {
 	s := p.LeaseholderOf(key)
-	if err := s.recordTable(); err != nil {
+	if err := s.recordTable(s.ctx); err != nil {
 		return err
 	}
 	s.lastGrant.Store(name)
