@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
+	"github.com/phantomdb/phantomdb/harness/internal/testbed"
 )
 
 // The databases of a copy on a shared server: the one that gets the load, and on PostgreSQL the one from which that is restored.
@@ -34,7 +35,7 @@ type Copy interface {
 	// Save keeps the data and the schema. Restore returns to them.
 	Save(ctx context.Context) error
 	Restore(ctx context.Context) error
-	// Configure changes settings of the server, or the --memory of a node. Only a scratch server can restart.
+	// Configure changes settings of PostgreSQL, or the testbed.NodeSettings of a node, and keeps the others. Only a scratch server can restart.
 	Configure(ctx context.Context, values map[string]string, restarts bool) error
 	// Twin copies a scratch server as it is now, or returns the next clone.
 	Twin(ctx context.Context) (Copy, error)
@@ -129,8 +130,8 @@ type Options struct {
 	Copies int
 	// Role is the role of a PostgreSQL source as which Config and Tracer act. Default: that of the address.
 	Role string
-	// Flags are those of a scratch PhantomDB node.
-	Flags []string
+	// Node has the first settings of a scratch PhantomDB node.
+	Node testbed.NodeSettings
 	// Statements are those of the workload. They may name custom settings.
 	Statements []string
 	// Note gets what the user must know of the copy.

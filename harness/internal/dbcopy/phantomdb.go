@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"time"
@@ -24,10 +25,10 @@ type phantomCopy struct {
 	server  *pgconn.Config // to another database than the copy
 	params  map[string]string
 
-	scratch *testbed.ScratchNode // nil on a disposable cluster
-	flags   []string             // of the node
-	claim   *pgconn.PgConn       // of a disposable cluster
-	backups *agent.Host          // its directory has them, and goes even if this process is killed
+	scratch  *testbed.ScratchNode // nil on a disposable cluster
+	settings testbed.NodeSettings // of the scratch node
+	claim    *pgconn.PgConn       // of a disposable cluster
+	backups  *agent.Host          // its directory has them, and goes even if this process is killed
 }
 
 func (p *phantomCopy) open(ctx context.Context, s *Source, o Options) (err error) {
@@ -37,7 +38,7 @@ func (p *phantomCopy) open(ctx context.Context, s *Source, o Options) (err error
 	if p.params, err = inheritedSettings(ctx, s); err != nil {
 		return err
 	}
-	if p.address, p.flags = s.address, o.Flags; o.IsDisposable {
+	if p.address, p.settings = s.address, o.Node; o.IsDisposable {
 		if p.claim, err = s.claim(ctx); err != nil {
 			return err
 		}
@@ -59,7 +60,7 @@ func (p *phantomCopy) start(ctx context.Context) (err error) {
 		return err
 	}
 	if p.claim == nil {
-		if p.scratch, err = testbed.StartScratchNode(ctx, p.flags...); err != nil {
+		if p.scratch, err = testbed.StartScratchNode(ctx, p.settings); err != nil {
 			return err
 		}
 		if p.address, err = p.scratch.Address(); err != nil {
@@ -129,15 +130,15 @@ func (p *phantomCopy) Restore(ctx context.Context) error {
 }
 
 func (p *phantomCopy) Configure(_ context.Context, values map[string]string, _ bool) error {
-	p.flags = nil
-	for name, value := range values {
-		p.flags = append(p.flags, "--"+name, value)
-	}
-	return p.scratch.Restart(p.flags...)
+	settings := testbed.NodeSettings{} // a twin shares the old ones
+	maps.Copy(settings, p.settings)
+	maps.Copy(settings, values)
+	p.settings = settings
+	return p.scratch.Restart(settings)
 }
 
 func (p *phantomCopy) Twin(ctx context.Context) (Copy, error) {
-	twin := &phantomCopy{params: p.params, flags: p.flags}
+	twin := &phantomCopy{params: p.params, settings: p.settings}
 	err := twin.start(ctx)
 	if err == nil {
 		err = twin.copyFrom(ctx, p.address, workDatabase)

@@ -1,17 +1,38 @@
 package testbed
 
-import "context"
+import (
+	"context"
+	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
+)
 
 // A ScratchNode is a cluster of one node in a temporary directory.
 type ScratchNode struct{ cluster *Cluster }
 
-// StartScratchNode starts a node with flags of phantom serve.
-func StartScratchNode(ctx context.Context, flags ...string) (*ScratchNode, error) {
+// NodeSettings has the values of flags of phantom serve, such as "--memory", and of variables, such as "GOGC". An empty value leaves a flag
+// out, and hides a variable of this process.
+type NodeSettings map[string]string
+
+func (s NodeSettings) flagsAndVariables() (flags, variables []string) {
+	for _, name := range sorting.Keys(s) {
+		if !strings.HasPrefix(name, "--") {
+			variables = append(variables, name+"="+s[name])
+		} else if s[name] != "" {
+			flags = append(flags, name, s[name])
+		}
+	}
+	return flags, variables
+}
+
+// StartScratchNode starts a node.
+func StartScratchNode(ctx context.Context, settings NodeSettings) (*ScratchNode, error) {
 	hosts, err := startHosts(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
-	n := &ScratchNode{&Cluster{Hosts: hosts, Flags: flags, keepPorts: true}}
+	n := &ScratchNode{&Cluster{Hosts: hosts, keepPorts: true}}
+	n.cluster.Flags, n.cluster.Env = settings.flagsAndVariables()
 	if err := n.cluster.Add(); err != nil {
 		n.Close()
 		return nil, err
@@ -22,12 +43,12 @@ func StartScratchNode(ctx context.Context, flags ...string) (*ScratchNode, error
 // Address returns the node's SQL address, which a restart keeps.
 func (n *ScratchNode) Address() (string, error) { return n.cluster.SQLAddress(1) }
 
-// Restart restarts the node with other flags.
-func (n *ScratchNode) Restart(flags ...string) error {
+// Restart restarts the node with other settings.
+func (n *ScratchNode) Restart(settings NodeSettings) error {
 	if err := n.cluster.ShutDown(1); err != nil {
 		return err
 	}
-	n.cluster.Flags = flags
+	n.cluster.Flags, n.cluster.Env = settings.flagsAndVariables()
 	return n.cluster.Start(1)
 }
 

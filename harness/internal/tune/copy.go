@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
+	"maps"
+	"os"
+	"runtime"
 	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -19,11 +21,11 @@ type tunedCopy struct {
 	dbcopy.Copy
 	knobs  []knob
 	values map[string]string
+	// dueRestarts is the number of calls of set that restart the server whatever they change.
+	dueRestarts int
 	// searchPath is that of the user's sessions. The expressions of their plans rely on it.
 	searchPath string
 }
-
-const memoryFlag = "memory"
 
 // openCopy copies the user's database. It adds what the user must know of the copy to r. The caller closes the copy after an error too.
 func openCopy(ctx context.Context, s *dbcopy.Source, o *options, role string, r *report) (_ *tunedCopy, err error) {
@@ -34,9 +36,9 @@ func openCopy(ctx context.Context, s *dbcopy.Source, o *options, role string, r 
 	if !o.isDisposable { // there the user may not be allowed to act as another
 		how.Role = role
 	}
-	if mib := o.memoryBytes >> 20; mib > 0 && s.IsPhantomDB && !o.isDisposable {
-		k := knob{Name: memoryFlag, Scope: serveFlag, IsExplicit: true, Values: []string{fmt.Sprint(mib, "MiB"), fmt.Sprint(2*mib, "MiB"), fmt.Sprint(4*mib, "MiB")}}
-		c.knobs, how.Flags = []knob{k}, []string{"--" + memoryFlag, k.Values[0]}
+	if s.IsPhantomDB && !o.isDisposable {
+		c.knobs = nodeKnobs(o.memoryBytes, runtime.NumCPU(), os.Getenv)
+		how.Node = c.serverValues(nil)
 	}
 	if c.Copy, err = dbcopy.Open(ctx, s, how); err != nil {
 		return c, err
@@ -49,7 +51,10 @@ func openCopy(ctx context.Context, s *dbcopy.Source, o *options, role string, r 
 		list = phantomSettings
 	}
 	mayChange := func(name string, x dbcopy.Setting) bool {
-		return !o.isDisposable || x.Context == "user" || s.IsSuperuser && slices.Contains(dbcopy.ReloadedSettings, name)
+		if !o.isDisposable {
+			return name != forwardingSetting
+		}
+		return x.Context == "user" || (s.IsSuperuser && slices.Contains(dbcopy.ReloadedSettings, name))
 	}
 	return c, sqladdress.With(ctx, c.Admin(), func(conn *pgconn.PgConn) error {
 		c.knobs = append(knobsOf(list, s, o.trials.Clients(), mayChange, func(name, value string) bool {
@@ -79,15 +84,50 @@ func (c *tunedCopy) alter(ctx context.Context, statements ...string) error {
 	return dbcopy.Execute(ctx, config, statements...)
 }
 
-// set gives some knobs a value, and the others that of the user's server.
-func (c *tunedCopy) set(ctx context.Context, values map[string]string) error {
-	changed, restarts := map[string]string{}, false
+// serverValues returns the value of each knob that sessions do not set: that in values, or else that of the user's server.
+func (c *tunedCopy) serverValues(values map[string]string) map[string]string {
+	all := map[string]string{}
 	for _, k := range c.knobs {
-		if k.Scope != perSession && values[k.Name] != c.values[k.Name] {
-			changed[k.Name], restarts = cmp.Or(values[k.Name], k.Values[k.Current]), restarts || k.Scope != onReload
+		if value := cmp.Or(values[k.Name], k.Values[k.Current]); value == unset {
+			all[k.Name] = ""
+		} else if k.Scope != perSession {
+			all[k.Name] = value
 		}
 	}
-	if c.values = values; len(changed) == 0 {
+	return all
+}
+
+// settings returns the values that a configuration gives knobs.
+func (c configuration) settings() map[string]string {
+	values := map[string]string{}
+	for _, one := range c {
+		if one.setting != "" {
+			values[one.setting] = one.value
+		}
+	}
+	return values
+}
+
+// needsRestart reports whether the server must restart to go from some values of knobs to others.
+func (c *tunedCopy) needsRestart(from, to map[string]string) bool {
+	return slices.ContainsFunc(c.knobs, func(k knob) bool { return (k.Scope == onRestart || k.Scope == ofNode) && from[k.Name] != to[k.Name] })
+}
+
+// prepareComparison makes both runs of a pair follow a restart, if one of them must. Otherwise only one would begin with cold caches.
+func (c *tunedCopy) prepareComparison(a, b configuration) {
+	if c.needsRestart(c.values, a.settings()) || c.needsRestart(c.values, b.settings()) {
+		c.dueRestarts = 2
+	}
+}
+
+// set gives some knobs a value, and the others that of the user's server.
+func (c *tunedCopy) set(ctx context.Context, values map[string]string) error {
+	old, changed := c.serverValues(c.values), c.serverValues(values)
+	maps.DeleteFunc(changed, func(name, value string) bool { return value == old[name] })
+	restarts := c.dueRestarts > 0 || c.needsRestart(c.values, values)
+	c.values = values
+	c.dueRestarts = max(c.dueRestarts-1, 0)
+	if len(changed) == 0 && !restarts {
 		return nil
 	}
 	return c.Configure(ctx, changed, restarts)

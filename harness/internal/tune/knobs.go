@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/dbcopy"
@@ -32,7 +33,7 @@ const (
 	perSession scope = "session"
 	onReload   scope = "reload"
 	onRestart  scope = "restart"
-	serveFlag  scope = "flag" // of phantom serve
+	ofNode     scope = "node" // a flag or variable of phantom serve, which it reads when it starts
 )
 
 // An allowed setting has the values to try, and the usual advice among them, or "" for none. Numbers with a unit are in kB.
@@ -58,10 +59,41 @@ var postgresSettings = []allowed{
 	{"jit", "off", []string{"off", "on"}},
 }
 
-// phantomSettings are those that change PhantomDB's plans.
+// phantomSettings are the allow-list for PhantomDB. It accepts the names of PostgreSQL's too, without an effect. read_staleness would
+// weaken isolation.
 var phantomSettings = []allowed{
 	{"join_filter", "", []string{"off", "on"}},
 	{"join_strategy", "", []string{"auto", "gather", "broadcast", "repartition"}},
+	{forwardingSetting, "", []string{"off", "on"}},
+}
+
+// forwardingSetting has no effect on a single node.
+const forwardingSetting = "statement_forwarding"
+
+// unset is the value of a variable that a node does not have.
+const unset = "unset"
+
+// nodeKnobs returns the knobs of a scratch node. SQL does not show the values of the user's nodes, so the user names their memory, 0 if not
+// at all, and getenv stands for their variables. The memory limit of the node bounds its heap whatever GOGC is. GOMEMLIMIT would lift that
+// limit, so it is no knob.
+func nodeKnobs(memoryBytes, cpus int, getenv func(string) string) (knobs []knob) {
+	variable := func(name string, numbers ...int) knob {
+		current := cmp.Or(getenv(name), unset)
+		values := []string{unset, current}
+		for _, n := range numbers {
+			values = append(values, strconv.Itoa(n))
+		}
+		sorting.Func(values, func(a, b string) int { return cmp.Or(cmp.Compare(magnitude(a), magnitude(b)), cmp.Compare(a, b)) })
+		values = slices.Compact(values)
+		i := slices.Index(values, current)
+		return knob{Name: name, Scope: ofNode, Values: values, Current: i, Guess: i}
+	}
+	// Without the variables a small heap has a high GOGC, a large one 100, and there is one thread more than CPUs.
+	knobs = []knob{variable("GOGC", 200, 800, 3200), variable("GOMAXPROCS", max(cpus/2, 1), cpus, 2*cpus)}
+	if mib := memoryBytes >> 20; mib > 0 {
+		knobs = append(knobs, knob{Name: "--memory", Scope: ofNode, Values: []string{fmt.Sprint(mib, "MiB"), fmt.Sprint(2*mib, "MiB"), fmt.Sprint(4*mib, "MiB")}})
+	}
+	return knobs
 }
 
 // magnitude returns a value as a number, with sizes in kB, and 0 for a word.
@@ -127,10 +159,15 @@ func (k knob) change(value int) change {
 
 // statement returns the SQL that sets a value, or resets the setting if that is "".
 func (k knob) statement(value string) string {
+	const restartNodes = "-- Restart the nodes, one at a time, "
 	after := map[scope]string{onReload: " SELECT pg_reload_conf();", onRestart: " -- then restart the server"}[k.Scope]
 	switch {
-	case k.Scope == serveFlag:
-		return fmt.Sprintf("-- Restart the nodes with --%s %s", k.Name, value)
+	case k.Scope == ofNode && strings.HasPrefix(k.Name, "--"):
+		return fmt.Sprintf("%swith %s %s", restartNodes, k.Name, value)
+	case k.Scope == ofNode && value == unset:
+		return fmt.Sprintf("%swithout %s in their environment", restartNodes, k.Name)
+	case k.Scope == ofNode:
+		return fmt.Sprintf("%swith %s=%s in their environment", restartNodes, k.Name, errorkinds.Printable(value))
 	case k.Target == "":
 		return fmt.Sprintf("-- Set in the server's configuration, or in your provider's parameters: %s = %s;", k.Name, sqlrows.Literal(value))
 	case value == "":

@@ -86,11 +86,8 @@ func (l *lab) apply(ctx context.Context, wanted configuration) error {
 			l.applied = slices.DeleteFunc(l.applied, func(other change) bool { return other == c })
 		}
 	}
-	settings := map[string]string{}
 	for _, c := range wanted {
-		if c.setting != "" {
-			settings[c.setting] = c.value
-		} else if !slices.Contains(l.applied, c) {
+		if c.setting == "" && !slices.Contains(l.applied, c) {
 			if err := l.copy.alter(ctx, strings.Split(c.do, statementBreak)...); err != nil {
 				l.isUsed, l.needsNewData = true, true // it may be half done
 				return err
@@ -98,7 +95,7 @@ func (l *lab) apply(ctx context.Context, wanted configuration) error {
 			l.applied = append(l.applied, c)
 		}
 	}
-	return l.copy.set(ctx, settings)
+	return l.copy.set(ctx, wanted.settings())
 }
 
 // run measures the workload in a configuration. Each run has its own random numbers, or it would find its rows cached by the last.
@@ -144,6 +141,7 @@ func (l *lab) pair(ctx context.Context, step string, number int, before, after c
 		}
 		l.progress.SetText(fmt.Sprintf("%s, pair %d,", step, number+1))
 		begin := time.Now()
+		l.copy.prepareComparison(before, after)
 		for side := range paired.Order(number, 2) {
 			c, to := before, &p.Before
 			if side == 1 {

@@ -1,108 +1,163 @@
 package search
 
 import (
-	"encoding/csv"
+	"cmp"
+	"errors"
 	"flag"
-	"math"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/harness/measure"
+	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-// judge returns the median over some seeds of the best value that Explore finds on a surface, and the exact median for as many random rows.
-func judge(t *testing.T, surface []sample, runs, seeds int) (model, random float64) {
-	var byModel, values []float64
-	for seed := range uint64(seeds) {
-		source := rand.New(rand.NewPCG(seed, 0))
-		source.Shuffle(len(surface), func(i, j int) { surface[i], surface[j] = surface[j], surface[i] })
-		var pool [][]float64
-		values = nil
-		for _, s := range surface {
-			pool, values = append(pool, s.features), append(values, s.value)
-		}
-		results, err := Explore(pool, runs, func(i int) (float64, error) { return values[i], nil }, source)
-		require.NoError(t, err)
-		require.Len(t, results, runs)
-		byModel = append(byModel, results[0].Mean())
-	}
-	slices.Sort(byModel)
-	slices.Sort(values)
-	return measure.Median(byModel), values[int(math.Pow(0.5, 1/float64(runs))*float64(len(values)))]
+// A method returns the configuration that it chooses.
+type method func(pool [][]int, knobs []Knob, trials int, measure Measure, random *rand.Rand) []int
+
+func byModel(pool [][]int, knobs []Knob, trials int, measure Measure, random *rand.Rand) []int {
+	w, _ := maximizeAmong(pool, knobs, trials, measure, random)
+	return w.Configuration
 }
 
-// Four of twelve settings matter, and two of these only together.
-func TestModelBeatsRandomSearch(t *testing.T) {
-	source := rand.New(rand.NewPCG(1, 1))
-	surface := make([]sample, 500)
-	for i := range surface {
-		x := make([]float64, 12)
-		for k := range x {
-			x[k] = float64(source.IntN(4))
+// atRandom chooses the best measurement. The pool begins with the usual advice, so that is no advantage of the model.
+func atRandom(pool [][]int, _ []Knob, trials int, measure Measure, _ *rand.Rand) (best []int) {
+	highest := 0.0
+	for trial := range trials {
+		c := pool[trial%len(pool)]
+		if gain, _ := measure(c); best == nil || gain > highest {
+			best, highest = c, gain
 		}
-		surface[i] = sample{x, 3*x[0] - 2*(x[1]-2)*(x[1]-2) + x[2]*x[3]}
 	}
-	model, random := judge(t, surface, 30, 9)
-	require.Greater(t, model, random)
+	return best
 }
 
-var surfaceFile = flag.String("surface", "", "CSV `file` of recorded runs: a row number, the settings, and the throughput (tps) or the latency")
-
-// go test ./harness/internal/tune/search -run Recorded -v -surface SYSBENCH_20knob.csv
-func TestRecordedSurface(t *testing.T) {
-	if *surfaceFile == "" {
-		t.Skip("needs -surface")
+// atRandomWithHalving is a stronger baseline. It spends three eighths of the trials on repeating the best of the others: it drops the
+// worse half, and doubles the repetitions, until one is left.
+func atRandomWithHalving(pool [][]int, _ []Knob, trials int, measure Measure, _ *rand.Rand) []int {
+	type candidate struct {
+		configuration []int
+		sum           float64
 	}
-	f, err := os.Open(*surfaceFile)
-	require.NoError(t, err)
-	defer f.Close()
-	rows, err := csv.NewReader(f).ReadAll()
-	require.NoError(t, err)
-	last, sign := len(rows[0])-1, -1.0
-	if rows[0][last] == "tps" {
-		sign = 1
+	var left []candidate
+	for _, c := range pool[:min(trials*5/8, len(pool))] {
+		left = append(left, candidate{configuration: c})
 	}
-	var surface []sample
-	var names []string
-	for _, row := range rows[1:] {
-		numbers := make([]float64, len(row))
-		for i, text := range row {
-			if numbers[i], err = strconv.ParseFloat(text, 64); err != nil { // a name, such as ON
-				if !slices.Contains(names, text) {
-					names = append(names, text)
-				}
-				numbers[i] = float64(slices.Index(names, text))
+	keep := 1
+	for rounds := 1; 2*keep*rounds <= trials-len(left); rounds++ {
+		keep *= 2
+	}
+	for round := 0; len(left) > 1; round++ {
+		for i := range left {
+			for range 1 << max(round-1, 0) {
+				gain, _ := measure(left[i].configuration)
+				left[i].sum += gain
 			}
 		}
-		surface = append(surface, sample{numbers[1:last], sign * numbers[last]})
+		slices.SortFunc(left, func(a, b candidate) int { return cmp.Compare(b.sum, a.sum) })
+		left = left[:keep>>round]
 	}
-	model, random := judge(t, surface, 40, 101)
-	t.Logf("%s after 40 of %d rows, median of 101 repeats: %.1f with the model, %.1f at random", rows[0][last], len(surface), sign*model, sign*random)
-	require.Greater(t, model, random)
+	return left[0].configuration
 }
 
-// The first value of configuration 0 was luck.
-func TestHalvingDropsALuckyWinner(t *testing.T) {
-	var results []Result
-	for i, v := range []float64{2, 1.5, 1.4, 1.3, 1.2, 1.1, 1, 1, 1} {
-		results = append(results, Result{i, []float64{v}})
-	}
-	runs := 0
-	best, err := Halve(results, 24, func(i int) (float64, error) {
-		if runs++; i == 3 {
-			return 1.3, nil
+// trueGains returns the gain of a method's choice in each repetition. Measurements vary by noise, and one in 20 by three times as much.
+func trueGains(s surface, choose method, trials int, noise float64, repetitions int) (gains []float64) {
+	for seed := range uint64(repetitions) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		knobs, pool, gain := s.draw(random)
+		measure := func(c []int) (float64, error) {
+			deviation := noise
+			if random.IntN(20) == 0 {
+				deviation *= 3
+			}
+			return gain(c) + deviation*random.NormFloat64(), nil
 		}
-		return 1, nil
-	})
-	require.NoError(t, err)
-	require.Equal(t, 3, best.Configuration)
-	require.Equal(t, 24, runs)
+		gains = append(gains, gain(choose(pool, knobs, trials, measure, random)))
+	}
+	return gains
+}
+
+// The pool is small to save time.
+func TestModelNeedsTwoThirdsOfTheTrials(t *testing.T) {
+	whole := syntheticSurface("", 4, 1, 0.05)
+	s := surface{draw: func(random *rand.Rand) ([]Knob, [][]int, func([]int) float64) {
+		knobs, pool, gain := whole.draw(random)
+		return knobs, pool[:200], gain
+	}}
+	mean := func(choose method, trials int) float64 { return stats.Mean(trueGains(s, choose, trials, 0.05, 16)) }
+	model := mean(byModel, 40)
+	require.Greater(t, model, mean(atRandom, 60))
+	require.Greater(t, model, mean(atRandomWithHalving, 60))
+}
+
+// Knob 0 gains 20 % at its last value, knob 1 costs much at any other, and knob 2 does nothing.
+func TestWinnerAfterAnError(t *testing.T) {
+	knobs, stop := []Knob{{Values: 4}, {Values: 3, Current: 1, Guess: 2}, {Values: 3}}, errors.New("stop")
+	var tried [][]int
+	w, err := Maximize(knobs, 64, func(c []int) (float64, error) {
+		if len(tried) == 20 {
+			return 0, stop
+		}
+		tried = append(tried, c)
+		return []float64{0, 0, 0.05, 0.2}[c[0]] + []float64{-2, 0, -0.3}[c[1]], nil
+	}, rand.New(rand.NewPCG(1, 1)))
+	require.ErrorIs(t, err, stop)
+	require.Equal(t, 20, w.Trials)
+	require.Equal(t, []int{0, 2, 0}, tried[0], "the usual advice")
+	require.NotContains(t, tried, currentOf(knobs))
+	require.Equal(t, []int{3, 1}, w.Configuration[:2])
+	require.InDelta(t, 0.2, w.Gain, 0.01)
+	require.InDeltaSlice(t, []float64{0.2, 0, 0}, w.Effects, 0.01)
+	goodTrials := slices.DeleteFunc(tried[10:], func(c []int) bool { return c[0] != 3 || c[1] != 1 })
+	require.Greater(t, len(goodTrials), 2, "the last ten trials follow the model: by chance one in twelve would have both values")
+}
+
+var (
+	repetitions  = flag.Int("repetitions", 0, "`number` of searches on each surface")
+	noise        = flag.Float64("noise", 0.1, "standard `deviation` of a pair")
+	surfaceFiles = flag.String("surface", "", "CSV `files` of further runs, separated by commas: see publicSurface")
+)
+
+// The search was designed on the fitted surfaces alone. A change that is chosen by the others needs new held-out ones.
+func studiedSurfaces(t *testing.T) (fitted, heldOut []surface) {
+	fitted = append(recordedSurfaces(t, "fitted.json"), syntheticSurface("synthetic, 4 knobs", 4, 1, 0.05))
+	heldOut = append(recordedSurfaces(t, "heldout.json"), syntheticSurface("synthetic, 7 knobs", 7, 4, 0.04))
+	for path := range strings.FieldsFuncSeq(*surfaceFiles, func(r rune) bool { return r == ',' }) {
+		heldOut = append(heldOut, publicSurface(t, path))
+	}
+	return fitted, heldOut
+}
+
+// go test ./harness/internal/tune/search -run Recorded -v -repetitions 60 -surface SYSBENCH_20knob.csv,JOB_20knob.csv
+func TestRecordedSurfaces(t *testing.T) {
+	if *repetitions == 0 {
+		t.Skip("needs -repetitions, and minutes")
+	}
+	fitted, heldOut := studiedSurfaces(t)
+	for i, surfaces := range [][]surface{fitted, heldOut} {
+		var model, random []float64
+		for _, s := range surfaces {
+			gains := func(choose method, trials int) []float64 { return trueGains(s, choose, trials, *noise, *repetitions) }
+			short, long, plain, halved := gains(byModel, 40), gains(byModel, 60), gains(atRandom, 60), gains(atRandomWithHalving, 60)
+			t.Logf("%-28s model in 40 trials %4.1f, in 60 %4.1f; random in 60 %4.1f, with halving %4.1f; model in 60 no worse in %.0f %% and %.0f %%", s.name,
+				100*stats.Mean(short), 100*stats.Mean(long), 100*stats.Mean(plain), 100*stats.Mean(halved), 100*shareAtLeast(long, plain), 100*shareAtLeast(long, halved))
+			model, random = append(model, short...), append(random, plain...)
+		}
+		t.Logf("%s: model in 40 trials %.1f, random in 60 %.1f", []string{"fitted", "held out"}[i], 100*stats.Mean(model), 100*stats.Mean(random))
+		require.GreaterOrEqual(t, stats.Mean(model), stats.Mean(random))
+	}
+}
+
+func shareAtLeast(a, b []float64) (share float64) {
+	for i := range a {
+		if a[i] >= b[i] {
+			share += 1 / float64(len(a))
+		}
+	}
+	return share
 }
