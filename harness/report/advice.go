@@ -128,7 +128,7 @@ func (b *builder) addAdvice(rows []row, chosen map[string]bool) error {
 	}
 	if disturbed > 0 {
 		b.model.Notices = append(b.model.Notices, Notice{Kind: "busy", Text: fmt.Sprintf(
-			"Other programs took CPU time from %d of %s with artifacts. That may be their only bottleneck.", disturbed, textfmt.Plural(len(chosen), "case"))})
+			"Other programs took CPU time from %d of %s with artifacts. That may be their only bottleneck.", disturbed, textfmt.Plural(len(chosen), "row"))})
 	}
 	for _, p := range advice.Guide(cases) {
 		b.model.Guide = append(b.model.Guide, b.pathOf(p, ids[p.Case]))

@@ -54,7 +54,11 @@ func Build(in Input) (*Model, error) {
 			return nil, fmt.Errorf("report: %w", err)
 		}
 	}
+	if err := b.addAccounts(rows, chosen); err != nil {
+		return nil, fmt.Errorf("report: %w", err)
+	}
 	b.sortSubsystems()
+	m.addScaling()
 	b.addNotices()
 	m.Noise = precisionNotice(m)
 	m.Evidence = b.evidenceText(len(chosen))

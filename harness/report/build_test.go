@@ -168,7 +168,7 @@ func TestEvidence(t *testing.T) {
 	}
 	require.Equal(t, []string{"cpu-user", "heap-live", "sched-latency p99"}, meters, "what did not move is left out")
 	require.Contains(t, m.Machines[0].Facts, Fact{"fsync, 4 KiB in place, p50", "98.0\u202fµs"})
-	require.Equal(t, "Charts of 1 of 4 cases. 8 of 10 samples left no artifacts.", m.Evidence)
+	require.Equal(t, "Charts of 1 of 4 rows. 8 of 10 samples left no artifacts.", m.Evidence)
 }
 
 func TestUnreadableArtifactsMakeNoModel(t *testing.T) {

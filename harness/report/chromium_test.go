@@ -14,8 +14,9 @@ import (
 
 // pageCheck is the report of testdata/selfcheck.js on one page.
 type pageCheck struct {
-	Opened   bool    `json:"opened"` // a case, by its link
-	Taken    bool    `json:"taken"`  // a command, by its button
+	Opened   bool    `json:"opened"`  // a case, by its link
+	Taken    bool    `json:"taken"`   // a command, by its button
+	Printed  bool    `json:"printed"` // all folds, and closed them afterwards
 	Drawn    int     `json:"drawn"`
 	Tables   []int   `json:"tables"` // rows of the table beside each chart
 	First    looks   `json:"first"`
@@ -78,13 +79,14 @@ func requireLooks(t *testing.T, l looks, width int, dark bool) {
 // phone, a tablet and a desk.
 func TestPageInChromium(t *testing.T) {
 	slowtest.Mark(t)
-	chromium, page := pagetest.Browser(t), written(t, build(t, fixture(t)).WriteHTML)
+	chromium, page := pagetest.Browser(t), written(t, build(t, profiledFixture(t)).WriteHTML)
 	widths := []int{390, 768, 1280}
 	for _, dark := range []bool{false, true} {
 		t.Run(map[bool]string{false: "light", true: "dark"}[dark], func(t *testing.T) {
 			for i, s := range see(t, chromium, page, dark, widths...) {
 				require.True(t, s.Opened, "a link opens no case")
 				require.True(t, s.Taken, "a button copies no command")
+				require.True(t, s.Printed, "folded tables are not printed, or stay open")
 				require.Equal(t, 7, s.Drawn)
 				require.Len(t, s.First.Charts, 7, "one beside the advice, percentiles of both, percentiles, heat map and three series")
 				require.Len(t, s.Tables, 7)

@@ -175,7 +175,7 @@ func (b *builder) evidenceText(chosen int) string {
 	case len(b.bound) == 0:
 		return fmt.Sprintf("The artifacts hold %s, and none of them belongs to these results.", textfmt.Plural(len(b.in.Artifacts.Folders), "sample"))
 	}
-	s := fmt.Sprintf("Charts of %d of %s.", chosen, textfmt.Plural(b.model.Cases, "case"))
+	s := fmt.Sprintf("Charts of %d of %s.", chosen, textfmt.Plural(b.model.Cases, "row"))
 	if b.lost > 0 {
 		s += fmt.Sprintf(" %d of %s left no artifacts.", b.lost, textfmt.Plural(samples, "sample"))
 	}

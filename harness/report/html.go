@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/phantomdb/phantomdb/harness/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/page/webpage"
 )
@@ -23,6 +24,8 @@ var (
 	pageText string
 	//go:embed page/page.js
 	pageJS string
+	//go:embed page/page.css
+	pageCSS string
 )
 
 // Style returns the stylesheet of the project's pages.
@@ -32,22 +35,33 @@ func Style() string { return string(webpage.Style()) }
 var page = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("page").Funcs(template.FuncMap{
 		"sign": verdictSign, "title": unitTitle,
-		"number":   formatNumber,
-		"fact":     factNumber,
-		"grids":    grids,
-		"plain":    func(n Number) string { return n.String() },
-		"date":     func(m *Model) string { return m.Made.Format("2 January 2006, 15:04 UTC") },
-		"join":     strings.Join,
-		"facts":    (*Model).facts,
-		"short":    shortPackage,
-		"cut":      func(s string, n int) string { return s[:min(n, len(s))] },
-		"bar":      marginBar,
-		"meter":    meterCell,
-		"plural":   textfmt.Plural,
-		"interval": func(e Expectation) string { return e.intervalText() },
-		"margin":   func(e Expectation) string { return e.marginText() },
-		"span":     Quantity.intervalEnds,
-		"inc":      func(i int) int { return i + 1 },
+		"number":     formatNumber,
+		"fact":       factNumber,
+		"grids":      grids,
+		"plain":      func(n Number) string { return n.String() },
+		"date":       func(m *Model) string { return m.Made.Format("2 January 2006, 15:04 UTC") },
+		"join":       strings.Join,
+		"short":      shortPackage,
+		"cut":        func(s string, n int) string { return s[:min(n, len(s))] },
+		"bar":        marginBar,
+		"meter":      meterCell,
+		"plural":     textfmt.Plural,
+		"interval":   func(e Expectation) string { return e.intervalText() },
+		"margin":     func(e Expectation) string { return e.marginText() },
+		"span":       Quantity.intervalEnds,
+		"quantity":   quantityTitle,
+		"subject":    func(e Expectation) string { return e.title() },
+		"isModel":    isModel,
+		"chart":      scalingStudy.chart,
+		"laterChart": (*Model).laterChartOf,
+		"legend":     (*Model).shownStates,
+		"bySize":     timeAccount.bySize,
+		"states":     timeAccount.describeStates,
+		"segment":    describeSegment,
+		"flame":      func(t timeAccount) template.HTML { return t.flameGraph },
+		"percent":    accounting.Percent,
+		"width":      func(share float64) string { return fmt.Sprintf("%.1f", 100*share) },
+		"inc":        func(i int) int { return i + 1 },
 	}).Parse(pageText))
 })
 
@@ -59,6 +73,7 @@ type pageView struct {
 	Data           map[string]*Evidence
 	Overlays       map[string][]overlay
 	Shown, LeftOut int
+	folds
 }
 
 // An overlay is a case whose latency curve is drawn together with those of its neighbours.
@@ -70,12 +85,13 @@ type overlay struct {
 // WriteHTML writes the report as a single self-contained page, with at most MaxCases cases.
 func (m *Model) WriteHTML(w io.Writer) error {
 	v := &pageView{
-		Model: m, CSS: webpage.Style(), ChartCSS: webpage.ChartStyle(), JS: template.JS(pageJS), Charts: webpage.Charts(),
+		Model: m, CSS: webpage.Style() + template.CSS(pageCSS), ChartCSS: webpage.ChartStyle(), JS: template.JS(pageJS), Charts: webpage.Charts(),
 		Data: map[string]*Evidence{}, Overlays: map[string][]overlay{},
 	}
 	short := *m
 	short.Floors, v.Shown = limitCases(m.subsystemTables(), MaxCases)
 	v.Model, v.LeftOut = &short, m.Cases-v.Shown
+	v.folds = foldsOf(v.Model)
 	for fi, f := range short.Floors {
 		for bi, x := range f.Benchmarks {
 			for _, c := range x.Cases {

@@ -5,15 +5,14 @@ import (
 	"io"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
 // maxMarkdown bounds the Markdown report in bytes: GitHub drops a job summary above 1 MiB entirely.
 const maxMarkdown = 900 << 10
 
-// WriteMarkdown writes the model for the summary of a job: verdict, notices, baselines, advice, the tables of the
-// benchmarks, and the machines. It leaves out the tables that would exceed the size limit of a summary.
+// WriteMarkdown writes the model for the summary of a job: verdict, notices, scaling, accounts, baselines, advice, the
+// tables of the benchmarks, and the machines. It leaves out the tables that would exceed the size limit of a summary.
 func (m *Model) WriteMarkdown(w io.Writer) error {
 	var s strings.Builder
 	fmt.Fprintf(&s, "## %s %s\n\n", verdictSign(m.Verdict.State), textfmt.EscapeMarkdown(m.Verdict.Sentence))
@@ -35,6 +34,8 @@ func (m *Model) WriteMarkdown(w io.Writer) error {
 	if len(m.Notices) > 0 {
 		s.WriteByte('\n')
 	}
+	m.markdownScaling(&s)
+	m.markdownAccounts(&s)
 	m.markdownBaselines(&s)
 	m.markdownAdvice(&s)
 	left := m.markdownSubsystems(&s)
@@ -62,7 +63,7 @@ func (m *Model) markdownBaselines(s *strings.Builder) {
 	}
 	var judged, open []*Expectation
 	for i := range m.Baselines {
-		if e := &m.Baselines[i]; e.Verdict == baseline.Missing || e.Verdict == baseline.NotApplicable {
+		if e := &m.Baselines[i]; e.isUnmeasured() {
 			open = append(open, e)
 		} else {
 			judged = append(judged, e)
@@ -92,7 +93,7 @@ func markdownExpectations(s *strings.Builder, list []*Expectation) {
 		if e.Note != "" {
 			note = ": " + e.Note
 		}
-		fmt.Fprintf(s, "| %s %s | %s%s | %s | %s | %s | %s | %d |\n", verdictSign(string(e.Verdict)), e.Verdict, textfmt.EscapeMarkdown(e.Baseline), textfmt.EscapeMarkdown(note),
+		fmt.Fprintf(s, "| %s %s | %s%s | %s | %s | %s | %s | %d |\n", verdictSign(string(e.Verdict)), e.Verdict, textfmt.EscapeMarkdown(e.title()), textfmt.EscapeMarkdown(note),
 			textfmt.EscapeMarkdown(e.measuredText()), textfmt.EscapeMarkdown(e.Expected), textfmt.EscapeMarkdown(e.Unit), e.marginText(), e.Samples)
 	}
 	s.WriteByte('\n')
@@ -110,6 +111,9 @@ func (m *Model) markdownSubsystems(s *strings.Builder) (left int) {
 				var t strings.Builder
 				if k == 0 && x.Name != "" {
 					fmt.Fprintf(&t, "**%s** %s", textfmt.EscapeMarkdown(x.Name), textfmt.EscapeMarkdown(shortPackage(x.Package)))
+					if isModel(x.Cases[0].Name) {
+						t.WriteString(" (model)")
+					}
 					if x.Common != "" {
 						fmt.Fprintf(&t, ", all with %s", textfmt.EscapeMarkdown(x.Common))
 					}

@@ -21,6 +21,10 @@ type Model struct {
 	// Notices are problems that affect the results, printed above them.
 	Notices   []Notice      `json:"notices,omitempty"`
 	Baselines []Expectation `json:"baselines,omitempty"`
+	// Scaling has the efficiency by the number of nodes: first what was measured on processes, then the model.
+	Scaling []scalingStudy `json:"scaling,omitempty"`
+	// Accounts say where the time of cases went.
+	Accounts []timeAccount `json:"accounts,omitempty"`
 	// Advice has the bottlenecks of cases, and Guide the questions to start with.
 	Advice []Bottleneck `json:"advice,omitempty"`
 	Guide  []Path       `json:"guide,omitempty"`

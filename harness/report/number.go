@@ -79,6 +79,7 @@ func formatNumber(v float64, unit string) Number {
 var shares = []string{
 	"share", "peak-share", "load-cv", "dip", "uneven", "uneven-before", "partial-share", "transfer-share", "merge-share",
 	"memory-share", "heap-growth", "goroutine-growth", "file-growth", "cost-growth", "wait-growth", "growth", "read-share", "core-share",
+	"efficiency", "node-loss", "cpu-busy", "disk-busy", "clients-busy", "other-cpu", "cpu-throttled",
 }
 
 // isNanoseconds reports whether a unit is in nanoseconds.
@@ -139,7 +140,14 @@ var titles = map[string]string{
 	"avg-ns": "mean", "min-ns": "min", "p50-ns": "p50", "p90-ns": "p90", "p99-ns": "p99", "p99.9-ns": "p99.9", "max-ns": "max",
 	"cpu-ns/op": "CPU", "fsyncs/op": "fsyncs", "disk-B/op": "disk", "wire-B/op": "wire", "msgs/op": "messages",
 	"allocs/op": "allocations", "mallocs/op": "allocations", "B/op": "allocated", "errors/op": "errors", "cpu-ns/group-s": "CPU per group and second",
-	"heap-B/replica": "heap per replica", "peak-heap-B": "peak heap", "peak-log-B": "peak log", "load-cv": "load variation",
+	"heap-B/replica": "heap per replica", "peak-heap-B": "peak heap", "peak-log-B": "peak log", "load-cv": "variation of load",
+	"load-max": "busiest node over the mean", "rss-B": "resident memory", "memory-limit-B": "memory limit", "memory-share": "memory over its limit",
+	"busiest-cpu-ns/op": "CPU of the busiest node", "cpu-busy": "CPU utilization", "disk-busy": "disk utilization", "clients-busy": "CPU utilization of the clients",
+	"other-cpu": "CPU of other programs", "cpu-throttled": "throttled periods", "cpu-quota": "CPU quota", "cpu-ratio": "CPU over the reference",
+	"wakeup-ratio": "wake-ups over the reference", "wakeups/op": "wake-ups", "node-loss": "loss per added node", "p99-all-ns": "p99 with failures",
+	"verified-ops": "verified operations", "offered-ops/s": "offered rate", "capacity-ops/s": "capacity", "capacity-limit-ops/s": "bound of the capacity",
+	"virtual-ns/op": "virtual time", "cpu-ns/node-s": "CPU per node and second", "beats/node-s": "heartbeats per node and second",
+	"frames/pair-beat": "frames per pair and heartbeat", "core-share": "CPUs in use",
 }
 
 // unitTitle returns the title of a unit's column.
@@ -153,7 +161,19 @@ func unitTitle(unit string) string {
 	if rest, ok := strings.CutSuffix(unit, "-ns"); ok {
 		return strings.ReplaceAll(rest, "-", " ")
 	}
+	if measure.Known(unit) { // the value shows bytes and rates, and the table's title says "per operation"
+		return strings.ReplaceAll(strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(unit, "/op"), "/s"), "-B"), "-", " ")
+	}
 	return unit
+}
+
+// quantityTitle names a unit outside its table.
+func quantityTitle(unit string) string {
+	title := unitTitle(unit)
+	if title == unit {
+		return unit
+	}
+	return title + [...]string{rateGroup: " per second", latencyGroup: " latency", costGroup: " per op", otherGroup: ""}[unitGroup(unit)]
 }
 
 // Kinds of units, by the table that shows them.

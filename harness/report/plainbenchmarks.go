@@ -45,13 +45,14 @@ func Project(packages []string) string {
 	return cmp.Or(name, "Benchmarks")
 }
 
-// facts returns the facts of the report's headline: the modes, and the numbers of cases and samples.
+// facts returns the facts of the report's headline: the modes, and the numbers of rows and samples. It does not count
+// cases: validate counts those that it runs, and one of them can have a row for each kind of operation.
 func (m *Model) facts() []string {
 	var list []string
 	if !m.Plain() {
 		list = append(list, strings.Join(m.Modes, ", ")+" mode")
 	}
-	return append(list, textfmt.Plural(m.Cases, "case"), textfmt.Plural(m.Samples, "sample"))
+	return append(list, textfmt.Plural(m.Cases, "row"), textfmt.Plural(m.Samples, "sample"))
 }
 
 // Where describes a machine in one line, without unknown facts.

@@ -34,7 +34,8 @@ func (b *builder) benchmarkOf(r row) *Benchmark {
 // subsystems are the subsystems from the lowest layer up, with their headings.
 var subsystems = []struct{ name, title string }{
 	{"consensus", "Consensus"}, {"cluster", "Cluster"}, {"txn", "Transactions"}, {"query", "Queries"},
-	{"phantomdb", "The whole"}, {"load", "Load test"}, {"clients", "Over SQL"}, {"processes", "On processes"}, {"harness", "The harness itself"},
+	{"phantomdb", "Whole database"}, {"load", "Load test"}, {"clients", "SQL clients"}, {"processes", "End to end, on processes"},
+	{"scaling", "Large clusters"}, {"harness", "Benchmark tools"},
 }
 
 // subsystemOf returns the subsystem of a package: the first element of its path within the module, or the whole
@@ -45,6 +46,9 @@ func subsystemOf(pkg string) string {
 	}
 	if pkg == module+"/harness/target/shop" {
 		return "clients"
+	}
+	if pkg == scalePackage {
+		return "scaling"
 	}
 	if pkg == benchtext.ProcessPackage {
 		return "processes"
@@ -67,7 +71,7 @@ func subsystemTitle(name string) string {
 	return name
 }
 
-// sortSubsystems sorts the subsystems in a fixed order, unknown ones last, and shortens the names of their cases.
+// sortSubsystems sorts the subsystems in a fixed order, unknown ones last. It sorts their cases, and shortens the names of these.
 func (b *builder) sortSubsystems() {
 	place := func(name string) int {
 		i := slices.IndexFunc(subsystems, func(f struct{ name, title string }) bool { return f.name == name })
@@ -79,6 +83,7 @@ func (b *builder) sortSubsystems() {
 	sorting.Stable(b.model.Floors, func(x, y Subsystem) int { return place(x.Name) - place(y.Name) })
 	for i := range b.model.Floors {
 		for k := range b.model.Floors[i].Benchmarks {
+			sortBySize(b.model.Floors[i].Benchmarks[k].Cases)
 			shortenCaseNames(&b.model.Floors[i].Benchmarks[k], len(b.machines) > 1)
 		}
 	}

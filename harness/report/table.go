@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/measure"
@@ -229,6 +230,21 @@ func verdictSign(v string) string {
 		return "?"
 	}
 	return "–"
+}
+
+func (e *Expectation) isUnmeasured() bool {
+	return e.Verdict == baseline.Missing || e.Verdict == baseline.NotApplicable
+}
+
+// title returns the name of the baseline, and says if a model has measured it.
+func (e *Expectation) title() string {
+	if !isModel(e.Benchmark) || strings.Contains(e.Baseline, "(model)") {
+		return e.Baseline
+	}
+	if _, nodes := splitNodes(e.Benchmark); nodes > 0 && e.Kind != baseline.Scaling { // a level has a row for each size
+		return fmt.Sprintf("%s, %s (model)", e.Baseline, textfmt.Plural(nodes, "node"))
+	}
+	return e.Baseline + " (model)"
 }
 
 // measuredText formats the value that was compared with the expectation.

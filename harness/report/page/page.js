@@ -79,13 +79,29 @@
 	}, { rootMargin: "400px" });
 	for (const f of document.querySelectorAll("figure.chart")) seen.observe(f);
 
-	// A link to a case opens it.
+	// A link to a case opens it, and the folds around it.
 	const openTarget = () => {
 		const e = location.hash.length > 1 && document.getElementById(decodeURIComponent(location.hash.slice(1)));
-		if (e && e.matches("details")) { e.open = true; e.scrollIntoView(); e.querySelector("summary").focus({ preventScroll: true }); }
+		if (!e || !e.matches("details")) return;
+		for (let d = e; d; d = d.parentElement.closest("details")) d.open = true;
+		e.scrollIntoView();
+		e.querySelector("summary").focus({ preventScroll: true });
 	};
 	addEventListener("hashchange", openTarget);
+	addEventListener("click", (e) => { if (e.target.closest("a")?.hash === location.hash) openTarget(); }); // the hash does not change
 	openTarget();
+
+	// Paper has no folds. Single cases and flame graphs are printed if the reader has opened them.
+	let folded = [];
+	addEventListener("beforeprint", () => {
+		folded = [...document.querySelectorAll(".fold:not([open])")];
+		for (const d of folded) d.open = true;
+		for (const f of document.querySelectorAll("figure.chart")) if (!f.closest("details:not([open])")) draw(f);
+	});
+	addEventListener("afterprint", () => { for (const d of folded) d.open = false; });
+
+	// An open account moves below the scaling curve.
+	for (const d of document.querySelectorAll(".accounts details")) d.addEventListener("toggle", () => d.scrollIntoView({ block: d.open ? "start" : "nearest" }));
 
 	for (const b of document.querySelectorAll(".copy")) b.addEventListener("click", async () => {
 		const code = b.parentElement.querySelector("code");
@@ -101,7 +117,7 @@
 
 	// For callers that need all charts at once, such as tests.
 	window.phantomDrawAll = () => {
-		for (const d of document.querySelectorAll("details.case")) d.open = true;
+		for (const d of document.querySelectorAll(".fold, .case")) d.open = true;
 		for (const f of document.querySelectorAll("figure.chart")) draw(f);
 		return drawn.size;
 	};

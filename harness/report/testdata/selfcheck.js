@@ -48,11 +48,17 @@ addEventListener("load", async () => {
 		charts: charts(),
 	});
 
+	const folded = () => document.querySelectorAll(".fold:not([open])").length, foldedAtFirst = folded();
+	dispatchEvent(new Event("beforeprint"));
+	let printed = foldedAtFirst > 0 && folded() === 0;
+	dispatchEvent(new Event("afterprint"));
+	printed = printed && folded() === foldedAtFirst;
+
 	// A link in a table opens its case, and a command can be copied.
 	const link = document.querySelector(".baselines th a"), target = document.getElementById(link.hash.slice(1)), closed = !target.open;
 	link.click();
 	await pause(100);
-	const opened = closed && target.open;
+	const opened = closed && !target.closest("details:not([open])");
 	// The clipboard is a fake, because the real one is asynchronous.
 	const copy = target.querySelector(".copy"), command = target.querySelector(".command code");
 	let board = "", refuse = false;
@@ -67,7 +73,7 @@ addEventListener("load", async () => {
 
 	const drawn = phantomDrawAll();
 	await pause(300);
-	for (const d of document.querySelectorAll(".astable")) d.open = true;
+	for (const d of document.querySelectorAll(".astable, .accounts details")) d.open = true;
 	await pause(300);
 	const first = state(), tables = [...document.querySelectorAll(".astable")].map((d) => d.querySelectorAll("tbody tr").length);
 	const button = document.getElementById("theme"), switched = [];
@@ -76,5 +82,5 @@ addEventListener("load", async () => {
 		await pause(200);
 		switched.push({ name: button.textContent, ...state() });
 	}
-	parent.postMessage(JSON.stringify({ opened, taken, drawn, tables, first, switched }), "*");
+	parent.postMessage(JSON.stringify({ opened, taken, printed, drawn, tables, first, switched }), "*");
 });

@@ -146,7 +146,7 @@ func TestReportOfTwoVersions(t *testing.T) {
 	require.Contains(t, errs, "gone")
 	out, errs, status = phantom(t, clitest.NoGo, "report", f[0], f[1], "--merge", "--markdown", "-")
 	require.Zero(t, status, errs)
-	require.Contains(t, out, "1 case, 2 samples.")
+	require.Contains(t, out, "1 row, 2 samples.")
 	_, errs, status = phantom(t, clitest.NoGo, "report", f[0], f[1], f[2], "--markdown", "-")
 	require.Equal(t, cli.StatusBadInput, status)
 	require.Equal(t, "phantom report: several of the 3 files have Encode: expected an old and a new file, or --merge if all are samples of one version\n", errs)

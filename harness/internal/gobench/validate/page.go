@@ -8,11 +8,12 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/report"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
-// page returns the report of the results, with the record's verdict, rows and recommendations at its top.
+// page returns the report of the results, with the record's verdict, accounts, rows and recommendations.
 func (v *validation) page(r *record, set *results.Set, samples *artifact.Tree) (*report.Model, error) {
 	in := report.Input{Set: set, Artifacts: samples, Sources: []string{resultsFile}, Made: time.Now()}
 	for _, x := range r.Rows {
@@ -24,13 +25,18 @@ func (v *validation) page(r *record, set *results.Set, samples *artifact.Tree) (
 	}
 	v.addProcesses(m, r.Vertical)
 	judged := m.Baselines
-	m.Baselines = nil
+	m.Baselines, m.Accounts = nil, nil
+	hasAccount := map[benchmark]bool{}
 	for _, x := range r.Rows {
 		e := report.Expectation{Statement: x.Statement}
 		if i := slices.IndexFunc(judged, func(j report.Expectation) bool {
 			return j.Baseline == x.finding.Entry.Name && j.Benchmark == x.Benchmark
 		}); i >= 0 {
 			e.Case = judged[i].Case
+		}
+		if found := v.accountOf(x); !hasAccount[x.benchmark] {
+			hasAccount[x.benchmark] = true
+			m.AddAccount(x.Subject, e.Case, found.Account, found.Profile)
 		}
 		if x.finding.Entry.Kind == baseline.Scaling {
 			e.Unit = "share"
@@ -42,12 +48,12 @@ func (v *validation) page(r *record, set *results.Set, samples *artifact.Tree) (
 		m.Baselines = append(m.Baselines, e)
 	}
 	state := map[int]string{cli.StatusOK: report.StateKept, cli.StatusMiss: report.StateMissed, cli.StatusMissing: report.StateOpen}[r.Status]
-	m.Verdict = report.Verdict{State: state, Sentence: strings.ToUpper(r.Verdict[:1]) + r.Verdict[1:] + ".", Detail: strings.TrimSpace(r.heading() + ". " + r.Coverage), Counts: r.tallies()}
+	m.Verdict = report.Verdict{State: state, Sentence: strings.ToUpper(r.Verdict[:1]) + r.Verdict[1:] + ".", Detail: strings.TrimSpace(r.heading(textfmt.Plural(r.cases(), "case")) + ". " + r.Coverage), Counts: r.tallies()}
 	m.Notices = append(r.notices(), m.Notices...)
 	return m, nil
 }
 
-// notices returns the bottleneck, the recommendations and the notes for the top of the page.
+// notices returns the bottleneck, the recommendations and the notes for the page.
 func (r *record) notices() (list []report.Notice) {
 	if b := r.Bottleneck; b != nil {
 		list = append(list, report.Notice{Kind: "bottleneck", Text: b.Summary + " " + b.Cause})

@@ -1,6 +1,6 @@
-// Package flamegraph draws differential flame graphs of two profiles.
+// Package flamegraph draws flame graphs: of one CPU profile by [Single], and differential ones of two profiles by [Compare].
 //
-// A graph draws one call tree twice, with callers above their callees. The upper panel has the widths of the head. The lower panel has
+// A differential graph draws one call tree twice, with callers above their callees. The upper panel has the widths of the head. The lower panel has
 // the widths of the base, and so shows the calls that the head no longer makes. A frame has the same colour in both panels: red if it
 // costs more in the head, blue if it costs less, and grey if the difference is within the sampling error. Costs include the callees.
 //

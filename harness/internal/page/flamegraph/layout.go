@@ -7,12 +7,15 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
-// Limits of a panel. With maxNameColumns they bound the size of a file.
-const (
-	maxFrames = 1500
-	maxRows   = 100
-	minWidth  = 0.0005 // as a share of the panel: about half a pixel
-)
+// limits are those of a panel. With maxRows and maxNameColumns they bound the size of a file.
+type limits struct {
+	frames int
+	width  float64 // of the narrowest frame, as a share of the panel
+}
+
+var comparisonLimits = limits{frames: 1500, width: 0.0005} // about half a pixel
+
+const maxRows = 100
 
 // A box is the place of a frame in a panel. left and width are shares of the panel's width.
 type box struct {
@@ -28,7 +31,7 @@ type panel struct {
 }
 
 // layOut places the frames that cost something on a side. Callees are in alphabetical order, so both panels have the same order.
-func (g *Graph) layOut(side int) panel {
+func (g *Graph) layOut(side int, limit limits) panel {
 	if g.root.cost(side) == 0 {
 		return panel{}
 	}
@@ -58,10 +61,10 @@ func (g *Graph) layOut(side int) panel {
 
 	// 2. Keep the widest. No callee is wider than its caller and the sort is stable, so each kept frame keeps its callers.
 	count := len(boxes)
-	boxes = slices.DeleteFunc(boxes, func(b box) bool { return b.width < minWidth || b.row >= maxRows })
-	if len(boxes) > maxFrames {
+	boxes = slices.DeleteFunc(boxes, func(b box) bool { return b.width < limit.width || b.row >= maxRows })
+	if len(boxes) > limit.frames {
 		sorting.Stable(boxes, func(a, b box) int { return cmp.Compare(b.width, a.width) })
-		boxes = boxes[:maxFrames]
+		boxes = boxes[:limit.frames]
 		sorting.Stable(boxes, func(a, b box) int { return cmp.Or(a.row-b.row, cmp.Compare(a.left, b.left)) })
 	}
 	return panel{boxes, count - len(boxes)}

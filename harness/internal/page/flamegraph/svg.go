@@ -42,7 +42,7 @@ var zoomScript string
 
 // WriteSVG writes the graph as a self-contained file, which a page can also include as it is.
 func (g *Graph) WriteSVG(w io.Writer, title string) error {
-	panels := [2]panel{g.layOut(baseSide), g.layOut(headSide)}
+	panels := [2]panel{g.layOut(baseSide, comparisonLimits), g.layOut(headSide, comparisonLimits)}
 	largest := 0.0 // the change with the strongest colour
 	for _, p := range panels {
 		for _, b := range p.boxes {
@@ -61,17 +61,19 @@ func (g *Graph) WriteSVG(w io.Writer, title string) error {
 	bottom := g.writePanel(&body, 84, "Head", panels[headSide], largest)
 	bottom = g.writePanel(&body, bottom+margin, "Base", panels[baseSide], largest)
 
-	height := bottom + margin
-	_, err := fmt.Fprintf(w, `%swidth="%d" height="%d" viewBox="0 0 %[2]d %[3]d" font-family="system-ui,sans-serif" font-size="12" role="group" aria-label="%s">
-<style>%s</style>
-<rect width="100%%" height="100%%" fill="#fff"/>
-%s<script><![CDATA[%s]]></script>
-</svg>
-`, svgStart, imageWidth, height, escape(title), svgStyle, body.String(), zoomScript)
-	if err != nil {
+	if _, err := io.WriteString(w, image(title, bottom+margin, `<rect width="100%" height="100%" fill="#fff"/>`+"\n"+body.String())); err != nil {
 		return fmt.Errorf("flamegraph: svg: %w", err)
 	}
 	return nil
+}
+
+// image returns an SVG element with a body, the style and the script.
+func image(title string, height int, body string) string {
+	return fmt.Sprintf(`%swidth="%d" height="%d" viewBox="0 0 %[2]d %[3]d" font-family="system-ui,sans-serif" font-size="12" role="group" aria-label="%s">
+<style>%s</style>
+%s<script><![CDATA[%s]]></script>
+</svg>
+`, svgStart, imageWidth, height, escape(title), svgStyle, body, zoomScript)
 }
 
 // IsGraph reports whether a file begins and ends as WriteSVG writes it. A truncated graph would swallow the rest of the page.
@@ -115,12 +117,7 @@ func (g *Graph) writePanel(s *strings.Builder, top int, heading string, p panel,
 		note += fmt.Sprintf(" Too narrow or too deep to draw: %s.", textfmt.Plural(p.leftOut, "frame"))
 	}
 	fmt.Fprintf(s, `<text x="%d" y="%d" font-size="13" font-weight="600">%s</text><text class="soft" x="%d" y="%[2]d">%[5]s</text>`+"\n", margin, top+14, heading, margin+48, note)
-	top += 22
-
-	bottom := top
-	fmt.Fprintf(s, `<g class="panel" transform="translate(%d %d)">`+"\n", margin, top)
-	for _, b := range p.boxes {
-		x, y, width := b.left*panelWidth, b.row*rowHeight, b.width*panelWidth
+	return writeBoxes(s, top+22, p.boxes, func(b box) (tooltip, paint string) {
 		fill, outline := grey, ` stroke="#fff" stroke-width=".5"`
 		if b.hasChanged() {
 			fill = colour(b.change() / largest)
@@ -129,9 +126,21 @@ func (g *Graph) writePanel(s *strings.Builder, top int, heading string, p panel,
 				outline = oneSided
 			}
 		}
+		return g.sampleType.tooltip(b.frame), `fill="` + fill + `"` + outline
+	})
+}
+
+// writeBoxes writes the frames of a panel, and returns the y coordinate of its end. describe returns the escaped tooltip of a frame, and the
+// attributes that paint it.
+func writeBoxes(s *strings.Builder, top int, boxes []box, describe func(box) (tooltip, paint string)) (bottom int) {
+	bottom = top
+	fmt.Fprintf(s, `<g class="panel" transform="translate(%d %d)">`+"\n", margin, top)
+	for _, b := range boxes {
+		x, y, width := b.left*panelWidth, b.row*rowHeight, b.width*panelWidth
 		name := shortName(b.function)
-		fmt.Fprintf(s, `<g data-name="%s"><title>%s</title><rect x="%.2f" y="%d" width="%.2f" height="%d" fill="%s"%s/><text x="%.2f" y="%d">%s</text></g>`+"\n",
-			escape(name), g.sampleType.tooltip(b.frame), x, y, width, rowHeight-1, fill, outline,
+		tooltip, paint := describe(b)
+		fmt.Fprintf(s, `<g data-name="%s"><title>%s</title><rect x="%.2f" y="%d" width="%.2f" height="%d" %s/><text x="%.2f" y="%d">%s</text></g>`+"\n",
+			escape(name), tooltip, x, y, width, rowHeight-1, paint,
 			x+labelPadding, y+12, escape(fitLabel(name, int((width-2*labelPadding)/columnWidth))))
 		bottom = top + y + rowHeight
 	}
