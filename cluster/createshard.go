@@ -45,7 +45,7 @@ func (n *Node) CreateShard(ctx context.Context, spec ShardSpec) (meta.ShardID, e
 	}
 	id, err := n.placeShard(ctx, spec)
 	for errors.Is(err, meta.ErrNoNode) { // a chosen node has failed meanwhile
-		sleep(ctx, pollInterval)
+		sleepForOthers(ctx, pollInterval)
 		id, err = n.placeShard(ctx, spec)
 	}
 	if err != nil {

@@ -92,7 +92,7 @@ func (n *Node) merge(ctx context.Context, left meta.ShardID, end, why string) er
 			return failure(errMergeAborted)
 		}
 		if hasBegun {
-			sleep(ctx, pause)
+			sleepForOthers(ctx, pause)
 			hasBegun, pause = false, min(2*pause, maxMergePause)
 			continue
 		}
@@ -101,7 +101,7 @@ func (n *Node) merge(ctx context.Context, left meta.ShardID, end, why string) er
 			return failure(err)
 		}
 		hasBegun = err == nil
-		sleep(ctx, pollInterval)
+		sleepForOthers(ctx, pollInterval)
 	}
 }
 

@@ -65,7 +65,7 @@ func (n *Node) Propose(ctx context.Context, c meta.Command) (meta.Answer, error)
 		default:
 			n.metaLeader.CompareAndSwap(uint64(to), 0)
 		}
-		sleep(ctx, delay)
+		sleepForOthers(ctx, delay)
 		if delay = min(2*delay, 50*time.Millisecond); ctx.Err() != nil || n.ctx.Err() != nil {
 			return meta.Answer{}, fmt.Errorf("cluster: node %d: %T: %w: %w", n.id.Node, c, errKind, n.retryError(ctx, last))
 		}

@@ -48,7 +48,7 @@ func (n *Node) Latest(ctx context.Context) (*meta.State, error) {
 				return n.Await(ctx, func(s *meta.State) bool { return s.Index >= index })
 			}
 		}
-		sleep(ctx, delay)
+		sleepForOthers(ctx, delay)
 		delay = min(2*delay, pollInterval)
 		if ctx.Err() != nil || n.ctx.Err() != nil {
 			return nil, fmt.Errorf("cluster: node %d: latest state: %w", n.id.Node, n.retryError(ctx, err))

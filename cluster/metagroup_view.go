@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/consensus/folder"
 )
 
@@ -190,8 +191,10 @@ func (n *Node) Await(ctx context.Context, ok func(*meta.State) bool) (*meta.Stat
 			return s, nil
 		}
 		n.view.hurry()
+		waiting := account.Begin(ctx)
 		select {
 		case <-changed:
+			waiting.End(account.OtherNodes)
 		case <-n.ctx.Done():
 			return nil, fmt.Errorf("cluster: node %d: %w", n.id.Node, consensus.ErrClosed)
 		case <-ctx.Done():

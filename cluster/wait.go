@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"time"
+
+	"github.com/phantomdb/phantomdb/consensus/account"
 )
 
 // wait returns when c is closed or receives, after d, or when ctx ends.
@@ -18,3 +20,9 @@ func wait(ctx context.Context, c <-chan struct{}, d time.Duration) {
 
 // sleep returns after d, or when ctx ends.
 func sleep(ctx context.Context, d time.Duration) { wait(ctx, nil, d) }
+
+// sleepForOthers is sleep for a request that then looks again whether other nodes are ready.
+func sleepForOthers(ctx context.Context, d time.Duration) {
+	defer account.Begin(ctx).End(account.OtherNodes)
+	sleep(ctx, d)
+}

@@ -31,9 +31,11 @@ type barrierRound struct {
 	at       hlc.Timestamp // the latest read timestamp
 	earliest hlc.Timestamp // of the transactions, for CheckBegunInTime
 	isSent   bool
+	isShared bool
 
 	ended    chan struct{}
 	barriers []protocol.ReadBarrier // by shard; set before ended is closed, unless one is missing
+	parts    account.Parts          // of the requests of a shared round; set before ended is closed
 }
 
 // barrierRounds has the rounds that have not ended.
@@ -54,6 +56,7 @@ func (b *barrierRounds) join(shards []shardAt, v protocol.ReadView) (round, ahea
 			ahead = r
 		default:
 			r.at, r.earliest = max(r.at, v.At), min(r.earliest, began)
+			r.isShared = true
 			return r, nil, false
 		}
 	}
@@ -83,11 +86,13 @@ func (c *Client) sharedBarriers(ctx context.Context, shards []shardAt, v protoco
 		sometimes("reads share a round of barriers")
 		meter := cluster.MeterOf(ctx)
 		meter.Add(meter.Cost(), cluster.Cost{RoundTrips: 1})
-		defer account.Begin(ctx).End(account.OtherNodes)
+		wait := account.Begin(ctx)
 		select {
 		case <-r.ended:
+			wait.EndLike(r.parts)
 			return r.barriers
 		case <-ctx.Done():
+			wait.End(account.OtherNodes)
 			return nil
 		}
 	}
@@ -101,6 +106,10 @@ func (c *Client) sharedBarriers(ctx context.Context, shards []shardAt, v protoco
 		timer.Stop()
 	}
 	c.shared.barriers.seal(r)
+	if r.isShared {
+		stop := account.Of(ctx).Measure()
+		defer func() { r.parts = stop() }()
+	}
 	var nodes []NodeID
 	for _, s := range shards {
 		if !slices.Contains(nodes, s.node) {
