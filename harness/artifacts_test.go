@@ -23,6 +23,8 @@ func BenchmarkArtifactsChild(b *testing.B) {
 	switch os.Getenv(childVar) {
 	case "artifacts":
 		artifactLines(b)
+	case "accounts":
+		benchmarkAccounts(b)
 	case "profiles":
 		b.Run(Name("busy", "first"), func(b *testing.B) { busyFirst(b) })
 		b.Run(Name("busy", "second"), func(b *testing.B) { busySecond(b) })

@@ -53,6 +53,7 @@ func (w *watcher) writeArtifacts() {
 		artifact.WriteSeries(dir, series),
 		artifact.WriteMeters(dir, w.totals()),
 		w.writeLatency(dir),
+		w.writeAccount(dir),
 		artifact.WriteSample(dir, w.sample()),
 	)
 	if err != nil {

@@ -13,6 +13,7 @@ type trial struct {
 	b       *testing.B
 	spec    *Spec
 	clients *clientPool
+	account *accountant   // nil without a CPU profile
 	cancel  func()        // ends the context of the clients
 	count   int           // operations to measure; 0 means length
 	length  time.Duration // to measure for
@@ -37,7 +38,8 @@ func newTrial(b *testing.B, s *Spec, op Op) *trial {
 			b.Fatalf("harness: ready: %v", err)
 		}
 	}
-	t := &trial{b: b, spec: s, clients: newClientPool(ctx, *s, op), cancel: cancel}
+	t := &trial{b: b, spec: s, account: newAccountant(ctx, s), cancel: cancel}
+	t.clients = newClientPool(ctx, *s, t.account.metered(op))
 	t.count, t.length = benchtime()
 	return t
 }
@@ -81,6 +83,7 @@ func (t *trial) failIfBroken() {
 // start starts a pass: it discards earlier measurements, calls Spec.Start and starts the meter.
 func (t *trial) start() {
 	t.clients.reset()
+	t.account.reset()
 	if t.spec.Start != nil {
 		t.spec.Start()
 	}
@@ -92,6 +95,9 @@ func (t *trial) start() {
 func (t *trial) stop() {
 	t.meter.stop()
 	t.elapsed = t.meter.elapsed
+	if w := t.meter.watcher; w != nil {
+		w.account = t.account.sum(t.meter)
+	}
 	t.clients.flushLatencies()
 	t.invalid = disturbances.spoiling(t.meter.began, t.clients.totalErrors() > 0)
 	if t.invalid == "" && !t.clients.allFailed() && !t.clients.hasLostWorker() {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -58,6 +59,7 @@ type watcher struct {
 	invalid  string // why the sample must not be used
 	kinds    []artifact.Kind
 	findings []artifact.Finding
+	account  *accounting.Account // may be nil
 }
 
 // A row has the meters at the end of an interval. Counters are cumulative, so that two rows are merged by

@@ -7,6 +7,7 @@
 //	series.json   ops, quantiles and meters of each interval
 //	meters.json   every meter over the measured part
 //	cpu.pprof …   profiles, if requested
+//	account.json  with cpu.pprof: where the time of PhantomDB's operations went; package advice reads it
 //
 // A case that could not be measured leaves missing.json instead, and each
 // process one environment.json, to which its samples refer by id. Package testing chooses the directories; Load finds

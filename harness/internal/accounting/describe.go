@@ -84,6 +84,9 @@ func (b *Bottleneck) words() (summary, next string) {
 		if isPostgreSQL {
 			return "Commits wait for a standby.", "Shorten the round trip to the synchronous standby, or commit less often."
 		}
+		if n := b.account.Nodes; len(n) == 1 && n[0].ID == 0 { // the nodes share a process, and may have no network
+			return "Operations wait for rounds of messages between the nodes.", "Save rounds in these operations, or let more operations share each."
+		}
 		return "Operations wait for the network" + b.where("to") + ".", "Shorten the round trips between the nodes, or take fewer: send each transaction as one statement or pipeline."
 	case KindClock:
 		if isPostgreSQL {

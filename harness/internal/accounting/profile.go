@@ -78,6 +78,9 @@ func stackFunctions(s *profile.Sample) (names []string) {
 func chargedFunction(stack []string) string {
 	for _, name := range stack {
 		if rest, ok := strings.CutPrefix(name, module); ok {
+			if before, _, isGeneric := strings.Cut(rest, "["); isGeneric { // its type arguments can fill lines
+				rest = before + rest[strings.LastIndex(rest, "]")+1:]
+			}
 			return strings.TrimPrefix(rest, "/")
 		}
 	}
