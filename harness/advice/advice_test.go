@@ -8,11 +8,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/pprof/profile"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -29,10 +31,17 @@ func read(t *testing.T, lines ...string) *Case {
 	return &Case{Row: rows[0], Rows: rows, Seconds: 10, Profiles: map[string]*Profile{}}
 }
 
-func machine(cores int) *artifact.Environment {
-	return &artifact.Environment{
-		Cores: cores, Disk: &artifact.DiskProbe{Fdatasync: &artifact.Probe{P50: 400_000}}, Loopback: &artifact.Probe{P50: 30_000},
-	}
+func machine(cores int) *artifact.Environment { return &artifact.Environment{Cores: cores} }
+
+func addAccount(t *testing.T, c *Case, largest accounting.State, usedCPUs, machineUsedCPUs float64) {
+	t.Helper()
+	a, dir := accounting.Account{
+		Elapsed: time.Second, Operations: 1000,
+		Parts: []accounting.Part{{State: largest, Time: 8 * time.Second}, {State: accounting.Client, Time: 2 * time.Second}},
+		Nodes: []accounting.Node{{CPUs: 2, UsedCPUs: usedCPUs, MachineCPUs: 2, MachineUsedCPUs: machineUsedCPUs}},
+	}, t.TempDir()
+	require.NoError(t, a.Write(dir))
+	require.NoError(t, c.ReadAccount(dir))
 }
 
 func meters(totals map[string]float64) *artifact.Meters {
@@ -47,10 +56,11 @@ func meters(totals map[string]float64) *artifact.Meters {
 // Each rule fires if its evidence is present, and not if a part of it is missing or contradicts the rule.
 func TestRules(t *testing.T) {
 	none := func(*Case) {}
-	probed := func(c *Case) { c.Machine = machine(2) }
-	waits := func(ns float64) func(*Case) {
-		return func(c *Case) { c.Meters = meters(map[string]float64{"mutex-wait": ns}) }
+	// mostly gives an account in which a state has 80 % of the time, and the process has used some of its two CPUs.
+	mostly := func(state accounting.State, used float64) func(*Case) {
+		return func(c *Case) { addAccount(t, c, state, used, used) }
 	}
+	crowded := func(c *Case) { addAccount(t, c, accounting.CPUWait, 0.5, 2) }
 	collector := func(share float64, samples int64) func(*Case) {
 		return func(c *Case) {
 			c.Profiles["cpu.pprof"] = &Profile{Total: 1e9, Samples: samples, Top: []Function{{"f", 0.5}}, Collector: share}
@@ -69,27 +79,30 @@ func TestRules(t *testing.T) {
 		{"cpu", "not measured", []string{"X-2 1 100000 ops/s"}, none, "", ""},
 		{"cpu", "one alone", []string{"X 1 100000 ops/s 9900 cpu-ns/op"}, none, "", ""},
 
-		{"sync", "most of it", []string{"X/disk=sync-2 1 500000 p50-ns 3 fsyncs/op"}, probed, "p50-ns 500000 100000", "PHANTOM_DISK=none"},
-		{"sync", "as known without", []string{"X/disk=sync-2 1 500000 p50-ns 3 fsyncs/op", "X/disk=none-2 1 200000 p50-ns"}, probed, "p50-ns 500000 200000", "^disk=none$"},
-		{"sync", "no probe", []string{"X/disk=sync-2 1 500000 p50-ns 3 fsyncs/op"}, none, "", ""},
-		{"sync", "a small part", []string{"X/disk=sync-2 1 5000000 p50-ns 3 fsyncs/op"}, probed, "", ""},
-		{"sync", "no syncs", []string{"X/disk=none-2 1 500000 p50-ns"}, probed, "", ""},
+		{"cpu", "by the account", []string{"X-2 1 1000 ops/s"}, mostly(accounting.CPUWait, 1.9), "ops/s 1000 500", "-cpu=1"},
+		{"cpu", "the account has a larger part", []string{"X-2 1 100000 ops/s 19000 cpu-ns/op"}, mostly(accounting.LogSync, 1.9), "", ""},
+		{"neighbours", "they take the CPUs", []string{"X-2 1 1000 ops/s"}, crowded, "ops/s 1000 1000", "X"},
+		{"neighbours", "it takes them itself", []string{"X-2 1 1000 ops/s"}, mostly(accounting.CPUWait, 1.9), "", ""},
 
-		{"mutex", "half of it", []string{"X/clients=8-2 1 1000 ops/s 8000000 avg-ns"}, waits(4e10), "ops/s 1000 1000", "PHANTOM_CLIENTS=4"},
-		{"mutex", "hardly any", []string{"X/clients=8-2 1 1000 ops/s 8000000 avg-ns"}, waits(4e9), "", ""},
-		{"mutex", "others wait, not operations", []string{"X/clients=8-2 1 1000 ops/s 8000000 avg-ns"}, waits(4e11), "", ""},
-		{"mutex", "no meter", []string{"X/clients=8-2 1 1000 ops/s 8000000 avg-ns"}, none, "", ""},
+		{"sync", "most of it", []string{"X/disk=sync-2 1 900 ops/s"}, mostly(accounting.LogSync, 0.5), "ops/s 900 1500", "PHANTOM_DISK=none"},
+		{"sync", "few CPUs are left", []string{"X/disk=sync-2 1 900 ops/s"}, mostly(accounting.LogSync, 1.8), "ops/s 900 1000", "PHANTOM_DISK=none"},
+		{"sync", "no account", []string{"X/disk=sync-2 1 900 ops/s 500000 p50-ns 3 fsyncs/op"}, none, "", ""},
+		{"storage", "most of it", []string{"X-2 1 900 ops/s"}, mostly(accounting.StorageRead, 0.5), "ops/s 900 900", "X"},
+		{"storage", "another part", []string{"X-2 1 900 ops/s"}, mostly(accounting.LogSync, 0.5), "", ""},
+		{"locks", "most of it", []string{"X/clients=8-2 1 1000 ops/s"}, mostly(accounting.Locks, 0.5), "ops/s 1000 1000", "PHANTOM_CLIENTS=4"},
+		{"locks", "another part", []string{"X/clients=8-2 1 1000 ops/s"}, mostly(accounting.Admission, 0.5), "", ""},
+		{"admission", "most of it", []string{"X/clients=8-2 1 1000 ops/s"}, mostly(accounting.Admission, 0.5), "ops/s 1000 1000", "PHANTOM_CLIENTS=4"},
+		{"admission", "another part", []string{"X/clients=8-2 1 1000 ops/s"}, mostly(accounting.Locks, 0.5), "", ""},
+		{"clock", "most of it", []string{"X-2 1 900 ops/s"}, mostly(accounting.Clock, 0.5), "ops/s 900 900", "X"},
+		{"clock", "another part", []string{"X-2 1 900 ops/s"}, mostly(accounting.Locks, 0.5), "", ""},
 
 		{"conflict", "fewer clients", []string{"X/clients=21-2 1 1000 ops/s 0.4 retries/op 0.5 aborts/op 2000 wait-ns"}, none, "retries/op 0.4 0.18", "PHANTOM_CLIENTS=10"},
 		{"conflict", "other rows", []string{"X/theta=0.99-2 1 1000 ops/s 0.4 retries/op"}, none, "ops/s 1000 1400", "^theta=0$"},
 		{"conflict", "nothing to change", []string{"X/theta=0-2 1 1000 ops/s 0.4 retries/op"}, none, "", ""},
 		{"conflict", "rare", []string{"X/clients=21-2 1 1000 ops/s 0.01 retries/op"}, none, "", ""},
 
-		{"network", "sockets", []string{"X/net=tcp-2 1 100000 p50-ns"}, probed, "p50-ns 100000 70000", "PHANTOM_NET=sim"},
-		{"network", "a small part", []string{"X/net=tcp-2 1 1000000 p50-ns"}, probed, "", ""},
-		{"network", "no sockets", []string{"X/net=sim-2 1 100000 p50-ns"}, probed, "", ""},
-		{"network", "far away", []string{"X/at=far/net=wan5-2 1 15000000 p50-ns 3 rounds/op", "X/at=near/net=wan5-2 1 5000000 p50-ns 1 rounds/op"}, none, "p50-ns 1.5e+07 5e+06", "^at=near$"},
-		{"network", "nothing is nearer", []string{"X/at=near/net=wan5-2 1 5000000 p50-ns 1 rounds/op", "X/at=far/net=wan5-2 1 15000000 p50-ns 3 rounds/op"}, none, "", ""},
+		{"network", "sockets", []string{"X/net=tcp-2 1 900 ops/s"}, mostly(accounting.OtherNodes, 0.5), "ops/s 900 1500", "PHANTOM_NET=sim"},
+		{"network", "another part", []string{"X/net=tcp-2 1 900 ops/s"}, mostly(accounting.LogSync, 0.5), "", ""},
 
 		{"queue", "a quarter does as much", []string{"X/clients=64-2 1 10000 ops/s 6400000 avg-ns", "X/clients=32-2 1 10100 ops/s 3200000 avg-ns", "X/clients=16-2 1 9500 ops/s 1700000 avg-ns", "X/clients=1-2 1 2000 ops/s 500000 avg-ns"}, none, "ops/s 10000 10000", "PHANTOM_CLIENTS=16"},
 		{"queue", "fewer do less", []string{"X/clients=64-2 1 10000 ops/s 6400000 avg-ns 4000 min-ns", "X/clients=16-2 1 8000 ops/s 2000000 avg-ns"}, none, "", ""},
@@ -140,6 +153,25 @@ func TestRulesAreComplete(t *testing.T) {
 	}
 }
 
+func TestNoGainExceedsTheCPUs(t *testing.T) {
+	c := read(t, "X/groups=10/clients=8-2 1 1000 ops/s 1940000 cpu-ns/op 0.4 load-cv 1 elections 2000000000 max-ns")
+	addAccount(t, c, accounting.Locks, 1.94, 1.94)
+	list := Judge(c)
+	require.Len(t, list, 3)
+	for _, a := range list {
+		require.InDelta(t, 2/1.94, a.Size(), 1e-9, a.Rule)
+	}
+}
+
+func TestDamagedAccountIsAnError(t *testing.T) {
+	c, dir := read(t, "X-2 1 1000 ops/s"), t.TempDir()
+	require.NoError(t, c.ReadAccount(dir), "none is no error")
+	for _, text := range []string{`{"parts":`, `{"parts":[{"state":"asleep","time_ns":1}]}`, `{"parts":[{"state":"locks","time_ns":0}]}`} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "account.json"), []byte(text), 0o600))
+		require.ErrorContains(t, c.ReadAccount(dir), "account.json", text)
+	}
+}
+
 // Evidence against a rule is shown next to it.
 func TestContradictionsAreShown(t *testing.T) {
 	c := read(t, "X/clients=64-2 1 10000 ops/s 6400000 avg-ns", "X/clients=256-2 1 30000 ops/s", "X/clients=16-2 1 9500 ops/s 1700000 avg-ns")
@@ -164,7 +196,7 @@ func TestProfiles(t *testing.T) {
 		return list
 	}
 	p := &profile.Profile{SampleType: []*profile.ValueType{{Type: "samples"}, {Type: "cpu", Unit: "nanoseconds"}}, Sample: []*profile.Sample{
-		{Value: []int64{6, 60}, Location: stack("runtime.memmove", module+"/consensus.(*Host).Propose", "main")},
+		{Value: []int64{6, 60}, Location: stack("runtime.memmove", module+"/consensus.(*Host[go.shape.[]int]).Propose", "main")},
 		{Value: []int64{2, 20}, Location: stack("runtime.scanobject", "runtime.gcBgMarkWorker")},
 		{Value: []int64{1, 10}, Location: stack("runtime.scanobject", "runtime.gcDrainMarkWorkerIdle", "runtime.gcBgMarkWorker")},
 		{Value: []int64{2, 20}, Location: stack(module + "/harness.(*clientPool).drain")},

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -20,6 +21,8 @@ type Case struct {
 	Profiles map[string]*Profile // by the names of the files: cpu.pprof
 	// Missed are the units in which the row misses an expectation.
 	Missed []string
+
+	account *accounting.Account // see ReadAccount
 }
 
 // median returns the median of the row in a unit, 0 if it was not measured.

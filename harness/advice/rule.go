@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -106,24 +107,40 @@ func keyValue(name string, value any) results.Key {
 // rules lists the rules. Advice with equal gains is reported in this order.
 var rules = []Rule{
 	{
-		"cpu", "The CPUs are busy", "The process kept nearly all its CPUs busy, so the CPU time per operation limits throughput.",
+		"cpu", "CPU time is the limit", "Operations run or wait for a CPU in most of their time, or the process kept nearly all its CPUs busy.",
 		"Make the hottest functions cheaper, or give the process more CPUs.", adviseProcessorUse,
 	},
 	{
-		"sync", "Operations wait for the disk", "A durable operation needs at least one sync, which is a large part of its latency.",
-		"Use a disk with faster syncs, or more concurrent operations, which share syncs.", adviseDiskSync,
+		"neighbours", "Operations do not get a CPU", "The largest part of the account is a wait for CPUs that the process did not use itself.",
+		"Stop other programs, and look for a CPU quota. On an idle machine, the block profile names the wait.", largestPart(accounting.KindOtherPrograms, accounting.KindStarved),
 	},
 	{
-		"mutex", "Goroutines wait for locks", "Waiting for mutexes is a large part of the latency of an operation.",
-		"Hold the locks for a shorter time or partition the data that they guard; the mutex profile names them.", adviseLockContention,
+		"sync", "Operations wait for the disk", "The largest part of the account is the sync of the log.",
+		"Use a disk with faster syncs, or more concurrent operations, which share syncs.", largestPart(accounting.KindSyncs),
+	},
+	{
+		"storage", "Operations wait for storage reads", "The largest part of the account is reading blocks that are not in the cache.",
+		"Give the nodes more memory, or use a faster disk.", largestPart(accounting.KindStorage),
+	},
+	{
+		"locks", "Operations wait for locks", "The largest part of the account is the wait for locks, latches and other transactions.",
+		"Spread the writes over more rows, or hold the locks for a shorter time.", largestPart(accounting.KindLocks),
+	},
+	{
+		"admission", "Operations wait for admission", "The largest part of the account is the wait for a turn, for memory or for compactions.",
+		"Use fewer clients, or give the nodes more memory.", largestPart(accounting.KindAdmission),
+	},
+	{
+		"clock", "Operations wait for a clock", "The largest part of the account is commit wait, or the uncertainty of clocks.",
+		"Lower the largest offset of the clocks.", largestPart(accounting.KindClock),
 	},
 	{
 		"conflict", "Transactions conflict", "Transactions are retried because they contend for the same rows.",
 		"Shorten transactions, access rows in the same order, or split a counter over several rows.", adviseConflicts,
 	},
 	{
-		"network", "Operations wait for messages", "Sequential round trips are a large part of the latency.",
-		"Save round trips: run the coordinator on the leaders' node, use one shard instead of several, or commit in one round.", adviseRoundTrips,
+		"network", "Operations wait for messages", "The largest part of the account is the wait for other nodes.",
+		"Save round trips: run the coordinator on the leaders' node, use one shard instead of several, or commit in one round.", largestPart(accounting.KindNetwork),
 	},
 	{
 		"queue", "Operations wait for each other", "Fewer clients reached the same throughput, so the additional ones only add queueing delay.",

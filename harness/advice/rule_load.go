@@ -4,44 +4,54 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
 // Thresholds from which a rule applies.
 const (
 	busyShare    = 0.85 // of the processors
-	waitShare    = 0.25 // of latency, for one cause
 	sameShare    = 0.9  // throughputs above this ratio count as equal
 	garbageShare = 0.1  // of processor time
 	unevenShare  = 0.2  // standard deviation over mean
 	retryShare   = 0.1  // retries per operation
 )
 
-// adviseProcessorUse returns advice if the process uses nearly all of its processors and can be tested with another
-// number of them, otherwise nil.
+// adviseProcessorUse returns advice if CPU time is the largest part of the account. Without an account it needs a process that uses nearly
+// all of its processors, and can be tested with another number of them.
 func adviseProcessorUse(c *Case) *Advice {
+	if c.account != nil {
+		return largestPart(accounting.KindCPU)(c)
+	}
 	rate, procs := c.median("ops/s"), float64(c.Row.Procs)
-	if c.usedProcessors() < busyShare*procs {
+	a := &Advice{Evidence: c.processorFacts(), Gain: Change{"ops/s", rate, rate * (procs + 1) / procs, "in proportion to the CPUs, with one more"}}
+	if c.usedProcessors() < busyShare*procs || !c.addProcessorTest(a) {
 		return nil
 	}
-	a := &Advice{Evidence: []Fact{
-		{"CPUs in use", c.usedProcessors(), "1"}, {"CPUs allowed", procs, "1"}, {"CPU time", c.median("cpu-ns/op"), "cpu-ns/op"},
-	}}
-	a.Gain = Change{"ops/s", rate, rate * (procs + 1) / procs, "in proportion to the CPUs, with one more"}
+	return a
+}
+
+// processorFacts returns the use of the CPUs, and the function with most of it.
+func (c *Case) processorFacts() []Fact {
+	facts := []Fact{{"CPUs in use", c.usedProcessors(), "1"}, {"CPUs allowed", float64(c.Row.Procs), "1"}, {"CPU time", c.median("cpu-ns/op"), "cpu-ns/op"}}
 	if p := c.Profiles["cpu.pprof"]; p != nil {
-		top := p.Top[0]
-		a.Evidence = append(a.Evidence, Fact{top.Name, top.Share, "share"})
+		facts = append(facts, Fact{p.Top[0].Name, p.Top[0].Share, "share"})
 	}
-	other := c.Row.Procs / 2
+	return facts
+}
+
+// addProcessorTest adds a run with another number of processors, and reports whether there is one.
+func (c *Case) addProcessorTest(a *Advice) bool {
+	rate, other := c.median("ops/s"), c.Row.Procs/2
 	if c.Machine != nil && c.Machine.Cores > c.Row.Procs {
 		other = min(2*c.Row.Procs, c.Machine.Cores)
 	}
 	if other == 0 {
-		return nil // nothing to compare with
+		return false
 	}
-	a.Test = Change{"ops/s", rate, rate * float64(other) / procs, fmt.Sprintf("in proportion, on %d instead of %d", other, c.Row.Procs)}
+	a.Test = Change{"ops/s", rate, rate * float64(other) / float64(c.Row.Procs), fmt.Sprintf("in proportion, on %d instead of %d", other, c.Row.Procs)}
 	a.WhatIf = c.whatIf(keyValue("cpu", other))
-	return a
+	return true
 }
 
 // adviseGarbageCollection detects a high share of garbage collection in the CPU profile. The runtime's own
@@ -70,7 +80,7 @@ func adviseLoadImbalance(c *Case) *Advice {
 	}
 	return &Advice{
 		Evidence: []Fact{{"variation of the load over nodes", cv, "load-cv"}, {"shards", float64(groups), "1"}},
-		Gain:     Change{"ops/s", rate, rate * (1 + cv), "where the busiest node is the limit and has a standard deviation more than the mean"},
+		Gain:     c.withinCPUs(Change{"ops/s", rate, rate * (1 + cv), "where the busiest node is the limit and has a standard deviation more than the mean"}),
 		Test:     Change{"load-cv", cv, cv / 2, "four times as many shards: a sum of n independent loads varies by 1/√n"},
 		WhatIf:   c.whatIf(keyValue("groups", 4*groups)),
 	}
@@ -86,7 +96,7 @@ func adviseElections(c *Case) *Advice {
 	fewer := max(1, clients/4)
 	return &Advice{
 		Evidence: []Fact{{"elections", n, "elections"}, {"the longest operation", longest, "max-ns"}, {"length of the run", c.Seconds * 1e9, "ns"}},
-		Gain:     Change{"ops/s", rate, rate * c.Seconds / (c.Seconds - longest/1e9), "if nothing was done for as long as the longest operation took"},
+		Gain:     c.withinCPUs(Change{"ops/s", rate, rate * c.Seconds / (c.Seconds - longest/1e9), "if nothing was done for as long as the longest operation took"}),
 		Test:     Change{"elections", n, 0, fmt.Sprintf("with %d clients the leader is scheduled in time", fewer)},
 		WhatIf:   c.whatIf(keyValue("clients", fewer)),
 	}
@@ -106,7 +116,7 @@ func adviseConflicts(c *Case) *Advice {
 	if v := c.median("wait-ns"); v > 0 {
 		a.Evidence = append(a.Evidence, Fact{"time to get the locks", v, "wait-ns"})
 	}
-	a.Gain = Change{"ops/s", rate, rate * (1 + retries), "without retries"}
+	a.Gain = Change{"ops/s", rate, rate * (1 + retries), "without retries, which also saves their CPU time"}
 	switch clients := c.number("clients"); {
 	case clients >= 4:
 		fewer := clients / 2

@@ -146,7 +146,7 @@ func (b *builder) missedUnits(id string) (units []string) {
 	return units
 }
 
-// addEvidence adds the meters, the environment and the profiles of a row to a case.
+// addEvidence adds the meters, the environment, the profiles and the account of a row to a case.
 func (b *builder) addEvidence(c *advice.Case, r row) error {
 	sample, _ := b.medianSample(r)
 	f := b.bound[sample]
@@ -174,7 +174,7 @@ func (b *builder) addEvidence(c *advice.Case, r row) error {
 			c.Profiles[name] = p
 		}
 	}
-	return nil
+	return c.ReadAccount(f.Dir)
 }
 
 // pathOf converts a path of package advice, with links to what the report shows. If its profiles are missing, it sets Missing

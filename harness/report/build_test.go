@@ -212,14 +212,16 @@ func TestShorten(t *testing.T) {
 
 // The page and the Markdown have the same bottlenecks, and the same measured and expected results of a what-if.
 func TestAdvice(t *testing.T) {
-	m := build(t, fixture(t))
+	m := build(t, profiledFixture(t))
 	require.NotEmpty(t, m.Advice)
 	a := &m.Advice[0].Cases[0]
 	require.Equal(t, "sync", a.Rule)
 	require.Equal(t, caseOf(t, m, a.Name).ID, a.Case)
-	a.Outcome = &Outcome{Pairs: 3, From: 380000, To: 290000, Verdict: "as expected"}
-	require.Regexp(t, `measured: 380.µs → <b>290.µs</b>, 3 pairs. as expected`, written(t, m.WriteHTML))
-	require.Regexp(t, `; measured 380.µs → 290.µs in 3 pairs: as expected`, written(t, m.WriteMarkdown))
+	a.Outcome = &Outcome{Pairs: 3, From: 380, To: 590, Verdict: "as expected"}
+	require.Regexp(t, `measured: 380./s → <b>590./s</b>, 3 pairs. as expected`, written(t, m.WriteHTML))
+	require.Regexp(t, `; measured 380./s → 590./s in 3 pairs: as expected`, written(t, m.WriteMarkdown))
+	m = build(t, fixture(t))
+	require.Empty(t, m.Advice, "only an account shows a wait")
 	require.NotEmpty(t, m.Guide)
 	require.Contains(t, m.Guide[0].Missing, "PHANTOM_PROFILE=block,mutex,cpu go test -artifacts ")
 	require.Equal(t, []Chart{{1, "Latency"}}, m.Guide[0].Charts)

@@ -40,7 +40,7 @@ func written(t testing.TB, write func(io.Writer) error) string {
 var assets = regexp.MustCompile(`(?s)(<style>|<script>).*?(</style>|</script>)`)
 
 func TestForms(t *testing.T) {
-	m := build(t, fixture(t))
+	m := build(t, profiledFixture(t))
 	golden(t, "report.html", assets.ReplaceAllString(written(t, m.WriteHTML), "$1$2"))
 	golden(t, "report.md", written(t, m.WriteMarkdown))
 	golden(t, "report.json", written(t, m.WriteJSON))
