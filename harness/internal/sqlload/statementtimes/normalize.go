@@ -1,6 +1,7 @@
 package statementtimes
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
@@ -12,10 +13,13 @@ func Normalize(sql string) string {
 	return strings.TrimRight(string(appendNormalized(make([]byte, 0, len(sql)), sql)), " ;")
 }
 
-// Shape returns a text that is the same for a statement as a client has sent it, and as a server's statistics show it.
-func Shape(sql string) string { return withoutSigns.Replace(strings.ToLower(Normalize(sql))) }
+// Shape returns a text that is the same for a statement as a client has sent it, and as a server's statistics show it. These
+// count statements that differ only in their aliases as one.
+func Shape(sql string) string {
+	return withoutSigns.Replace(aliases.ReplaceAllString(strings.ToLower(Normalize(sql)), ""))
+}
 
-var withoutSigns = strings.NewReplacer(" ", "", "-?", "?")
+var withoutSigns, aliases = strings.NewReplacer(" ", "", "-?", "?"), regexp.MustCompile(` as \w+`)
 
 func appendNormalized(out []byte, sql string) []byte {
 	for kind, text := range sqllex.All(sql) {

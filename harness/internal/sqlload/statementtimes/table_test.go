@@ -26,6 +26,11 @@ func TestNormalize(t *testing.T) {
 	}
 }
 
+func TestShapeIgnoresAliases(t *testing.T) {
+	require.Equal(t, Shape("select id as c17 from t where k = $1"), Shape("SELECT id AS c4 FROM t WHERE k = -3"))
+	require.NotEqual(t, Shape("select id as c from t1"), Shape("select id as c from t2"))
+}
+
 func TestTable(t *testing.T) {
 	var table Table
 	example := func(sql string) func() Example { return func() Example { return Example{SQL: sql} } }
