@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -17,6 +19,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
@@ -198,6 +201,20 @@ func TestValidateOnLocalAgents(t *testing.T) {
 	require.Regexp(t, `vertical scaling .* half the .*\ntransactions .* %\n`, screen)
 	_, errs, status = phantom(t, clitest.NoGo, "check", filepath.Join(out, "results.txt"), "--baselines", "../../../testdata/baselines")
 	require.NotEqual(t, cli.StatusBadInput, status, errs)
+	var record struct {
+		Accounts []struct {
+			Profile string
+			Account accounting.Account
+		}
+	}
+	text, err := os.ReadFile(filepath.Join(out, "validation.json"))
+	require.NoError(t, errors.Join(err, json.Unmarshal(text, &record)))
+	require.Len(t, record.Accounts, 5)
+	for _, x := range record.Accounts {
+		require.Positive(t, x.Account.ShareOf(accounting.OtherNodes), "the delay of the links")
+		require.NotEmpty(t, x.Account.Functions)
+		require.FileExists(t, filepath.Join(out, x.Profile))
+	}
 	page, err := os.ReadFile(filepath.Join(out, "report.html"))
 	require.NoError(t, err)
 	for _, chart := range []string{"Busy CPUs", "Disk writes", "nodes that are down", "validate --hosts local --generators local,local --latency 1ms --mode quick", "Host 1: local"} {

@@ -58,7 +58,9 @@ func (s *session) measureDeployment(ctx context.Context, c *cli.Console) error {
 			return fmt.Errorf("address %d cannot read the new tables: %w: expected nodes of one cluster, with the same database", i+1, err)
 		}
 	}
-	s.results.Failure = s.measureSQL(ctx, d)
+	if s.results.Failure = s.measureSQL(ctx, d); s.results.Failure == nil {
+		s.results.Failure = s.accountForSQL(ctx, d, server)
+	}
 	return nil
 }
 

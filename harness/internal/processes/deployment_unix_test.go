@@ -39,6 +39,7 @@ func TestDeploymentGetsItsRowsAndKeepsNoTable(t *testing.T) {
 	require.Empty(t, set.Problems)
 	require.Len(t, set.Samples, len(sqlMixes))
 	require.Equal(t, "0", ask(tables))
+	require.Len(t, r.Accounts, len(sqlMixes))
 
 	// The checks of the data survive the loss of their connections, and the errors of the clients are kept.
 	plan.Progress = func(step string) {

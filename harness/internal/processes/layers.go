@@ -18,7 +18,7 @@ const groupsPerNode = 3
 // inNodes returns the closed loop of clients that run inside the nodes, spread over all of them.
 func (b *bed) inNodes(kind nodeload.Kind, clients int, length time.Duration) loop {
 	return loop{length, func(ctx context.Context, length time.Duration) (*loadtest.Result, error) {
-		replies, err := b.askNodes(ctx, nodeload.Request{Kind: kind, Groups: groupsPerNode * len(b.Nodes), Length: length}, clients)
+		replies, err := b.askNodes(ctx, b.request(kind, length), clients)
 		sum := new(loadtest.Result)
 		for _, r := range replies {
 			h, invalid := r.Histogram()
@@ -28,6 +28,10 @@ func (b *bed) inNodes(kind nodeload.Kind, clients int, length time.Duration) loo
 		}
 		return sum, err
 	}}
+}
+
+func (b *bed) request(kind nodeload.Kind, length time.Duration) nodeload.Request {
+	return nodeload.Request{Kind: kind, Groups: groupsPerNode * len(b.Nodes), Length: length}
 }
 
 // askNodes sends a request to all nodes, which begin at the same time.

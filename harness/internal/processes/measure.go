@@ -49,7 +49,9 @@ var quiet = &cli.Console{Out: io.Discard, Err: io.Discard}
 // Measure measures the deployment of a plan, or starts clusters and measures them. After an error of the database, the results have what
 // was measured until then.
 func Measure(ctx context.Context, c *cli.Console, plan *validate.ProcessPlan) (*validate.ProcessResults, error) {
-	s := &session{ProcessPlan: plan, results: validate.ProcessResults{Errors: map[string]string{}, Evidence: map[string]string{}, StorageFailures: map[string]error{}}}
+	s := &session{ProcessPlan: plan, results: validate.ProcessResults{
+		Errors: map[string]string{}, Evidence: map[string]string{}, StorageFailures: map[string]error{}, Accounts: map[string]validate.Explained{},
+	}}
 	if plan.HasSQLLoad() {
 		fmt.Fprintf(&s.text, "# phantom: mode!=%s data!=%d\n", plan.Mode, plan.DataBytes)
 	}
@@ -167,10 +169,16 @@ func (b *bed) measureAll(ctx context.Context) error {
 	if slices.Contains(b.Only, validate.ProcessOverload) && !b.OnlySQL {
 		return b.measureOverload(ctx)
 	}
+	isOnlySoak := len(b.Only) > 0 && !b.OnlySQL
 	// Nodes that share a host divide its CPUs, as if each had a machine. Otherwise they displace each other from the caches, and the
 	// kernel may queue their threads at one CPU while another is idle.
-	err := b.withCPUs(ctx, nodeload.OwnCPUs, func() error { return b.measureSQL(ctx, b) })
-	if len(b.Only) > 0 && !b.OnlySQL {
+	err := b.withCPUs(ctx, nodeload.OwnCPUs, func() error {
+		if err := b.measureSQL(ctx, b); err != nil || isOnlySoak {
+			return err
+		}
+		return b.accountOnBed(ctx)
+	})
+	if isOnlySoak {
 		return err
 	}
 	if err == nil {
@@ -188,10 +196,17 @@ func (b *bed) measureAll(ctx context.Context) error {
 	if err != nil || b.OnlySQL {
 		return err
 	}
-	return b.interleave(ctx, b, map[string]loop{
+	err = b.interleave(ctx, b, map[string]loop{
 		b.CaseName(validate.ProcessClusterOps): b.inNodes(nodeload.Management, b.Clients, b.Length),
 		b.CaseName(validate.ProcessCommands):   b.inNodes(nodeload.Commands, b.Clients, b.Length),
 	})
+	if err == nil {
+		err = b.accountInNodes(ctx, validate.ProcessClusterOps, nodeload.Management)
+	}
+	if err == nil {
+		err = b.accountInNodes(ctx, validate.ProcessCommands, nodeload.Commands)
+	}
+	return err
 }
 
 // spreadLeaders runs transactions until the nodes serve even shares of them. All shards of a new table begin with the same leader. If

@@ -81,10 +81,15 @@ func (s *session) connect(ctx context.Context, t target, mix string, clients, co
 	if err != nil {
 		return nil, err
 	}
+	return s.connectBy(ctx, cfg, dbserver.Info{}, clients, count)
+}
+
+// connectBy is connect for a result of configure.
+func (s *session) connectBy(ctx context.Context, cfg *run.Config, server dbserver.Info, clients, count int) (*sqlCase, error) {
 	cfg.Clients, cfg.PerClient = clients, int64((count+clients-1)/clients)
 	cfg.Generators = s.generators[:min(clients, len(s.generators))]
 	cfg.TunnelThroughGenerators()
-	c := &sqlCase{run.New(*cfg, dbserver.Info{}), count > 0}
+	c := &sqlCase{run.New(*cfg, server), count > 0}
 	if err := c.Connect(ctx, quiet); err != nil {
 		c.Close()
 		return nil, err

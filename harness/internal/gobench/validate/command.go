@@ -128,7 +128,7 @@ type validation struct {
 	quota          machineload.Quota
 	throttled      float64 // share of its periods in which the quota stopped the benchmarks
 	onProcesses    ProcessResults
-	accounts       map[benchmark]explained
+	accounts       map[benchmark]Explained
 	failures       []failure
 }
 

@@ -34,7 +34,7 @@ func TestStandardValidation(t *testing.T) {
 		`scaling +efficiency of 50 nodes +90.9 % +>= 90 % +\+1 % +pass \(model\)`, `scaling +loss per added node +4.7 % +< 10 %`,
 		`scaling +variance of load +5 % +< 20 % +\+75 % +pass`,
 		`bottleneck: scaling, efficiency of 50 nodes \(model\), has the least headroom`, `next step: +scaling: Send fewer network frames`,
-		` +frames per transaction 10 with 50 nodes, 5 with 3`, `next step: +cluster operations: Make the hottest functions cheaper`,
+		` +frames per transaction 10 with 50 nodes, 5 with 3`,
 		`13 pass$`,
 	} {
 		require.Regexp(t, "(?m)^"+row, o.stdout)
@@ -83,7 +83,7 @@ func TestVerdictsAndStatuses(t *testing.T) {
 		{"all pass", linear, nil, 0, "", "\n13 pass\n"},
 		{"a miss", only("Transactions", slow), nil, 1, baseline.Miss, "bottleneck: transactions, throughput, has the least headroom"},
 		{"the worst miss", only("Transactions", "4e7 avg-ns 500 ops/s"), nil, 1, baseline.Miss, "bottleneck: transactions, throughput"},
-		{"a miss without a cause", only("Transactions", "4e7 avg-ns 500 ops/s"), nil, 1, baseline.Miss, "Measure with twice the clients"},
+		{"a miss without a cause", only("Transactions", "4e7 avg-ns 500 ops/s"), nil, 1, baseline.Miss, "Nothing says where the time went"},
 		{"busy", only("Transactions", slow+" 0.9 other-cpu"), nil, 3, baseline.Busy, "transactions: other programs took 90 % of the CPU time"},
 		{"invalid", only("Transactions", "1 invalid"), nil, 3, baseline.Missing, "12 of 12 samples are missing"},
 		{"a failed baseline", only("Transactions", "fail"), nil, 1, baseline.Missing, "3 coins are <lost>"},

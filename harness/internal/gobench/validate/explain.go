@@ -5,51 +5,56 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/finding"
 
-	"github.com/phantomdb/phantomdb/harness/advice"
-	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
-	"github.com/phantomdb/phantomdb/harness/internal/base/program"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
-	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
-// A bottleneck is the row with the least headroom, and the resource that limits it.
+// A bottleneck is the row with the least headroom, and what limits it.
 type bottleneck struct {
-	Baseline string `json:"baseline"`
-	Summary  string `json:"summary"`
-	Cause    string `json:"cause"`
+	Baseline string   `json:"baseline"`
+	Summary  string   `json:"summary"`
+	Cause    string   `json:"cause"`
+	Evidence []string `json:"evidence,omitempty"`
 }
 
 // A recommendation is a finding as validation.json has it.
 type recommendation struct {
-	Subject  string   `json:"subject"`
+	Subject string `json:"subject"`
+	// Cause and Gain are those of an account.
+	Cause    string   `json:"cause,omitempty"`
 	Action   string   `json:"action"`
 	Evidence []string `json:"evidence"`
+	Gain     string   `json:"gain,omitempty"`
 	Command  string   `json:"command,omitempty"`
 
-	// resource names what the action asks for an amount of, if it does. Only the largest amount is recommended.
-	resource string
-	amount   float64
+	// topic tells recommendations with the same action apart. CPU time is saved in other functions for each benchmark.
+	topic benchmark
 }
 
 // findings returns the bottleneck and the recommendations.
 func (r *record) findings() (all []finding.Finding) {
-	if b := r.Bottleneck; b != nil {
-		all = append(all, finding.Finding{Summary: b.Summary, Evidence: []string{b.Cause}})
+	b := r.Bottleneck
+	if b == nil {
+		return nil
 	}
+	all = []finding.Finding{{Summary: b.Summary, Evidence: append([]string{b.Cause}, b.Evidence...)}}
 	for _, x := range r.Recommendations {
-		all = append(all, finding.Finding{Subject: x.Subject, Next: x.Action, Evidence: []string{strings.Join(x.Evidence, "; ")}, Test: finding.Test{Command: x.Command}})
+		f := finding.Finding{Next: x.Action, Gain: x.Gain, Test: finding.Test{Command: x.Command}}
+		switch {
+		case x.Cause == "":
+			f.Subject, f.Evidence = x.Subject, []string{strings.Join(x.Evidence, "; ")}
+		case !slices.Equal(x.Evidence, b.Evidence): // or it is the next step for the bottleneck
+			f.Summary, f.Evidence = x.Subject+": "+x.Cause, x.Evidence
+		}
+		all = append(all, f)
 	}
 	return all
 }
@@ -57,6 +62,7 @@ func (r *record) findings() (all []finding.Finding) {
 // A diagnosis says what limits a benchmark. Its recommendations have no subject yet.
 type diagnosis struct {
 	cause           string
+	evidence        []string
 	recommendations []recommendation
 	// isFault says that one part is out of order. That explains more than a lack of CPUs, which small machines always have.
 	isFault bool
@@ -66,22 +72,12 @@ const maxRecommendations = 3
 
 // explain sets the bottleneck and the recommendations. The rows with the least headroom come first, and no action is
 // recommended twice.
-func (v *validation) explain(r *record, set *results.Set) error {
-	profiles := &artifact.Tree{}
-	if dir := v.path(artifactsDir, profilesDir); benchio.Exists(dir) {
-		var err error
-		if profiles, err = artifact.Load(dir); err != nil {
-			return err
-		}
-	}
+func (v *validation) explain(r *record, set *results.Set) {
 	rows := slices.DeleteFunc(slices.Clone(r.Rows), func(x *row) bool { return x.Value == nil })
 	sorting.Stable(rows, func(a, b *row) int { return cmp.Compare(a.headroom(), b.headroom()) })
 	tightest, diagnoses := slices.Clone(rows), map[*row]diagnosis{}
 	for _, x := range rows {
-		var err error
-		if diagnoses[x], err = v.diagnose(x, set, profiles); err != nil {
-			return err
-		}
+		diagnoses[x] = v.diagnose(x, set)
 	}
 	sorting.Stable(rows, func(a, b *row) int { return a.rank(diagnoses[a]) - b.rank(diagnoses[b]) })
 	r.Recommendations = []recommendation{}
@@ -93,21 +89,16 @@ func (v *validation) explain(r *record, set *results.Set) error {
 			state = "has the least headroom"
 		}
 		if r.Bottleneck == nil {
-			r.Bottleneck = &bottleneck{x.Baseline, fmt.Sprintf("%s, %s (%s, baseline %s).", x.title(), state, x.valueText(), x.limitText()), d.cause}
+			r.Bottleneck = &bottleneck{x.Baseline, fmt.Sprintf("%s, %s (%s, baseline %s).", x.title(), state, x.valueText(), x.limitText()), d.cause, d.evidence}
 		}
 		for _, one := range d.recommendations {
 			one.Subject = x.Subject
-			switch i := slices.IndexFunc(r.Recommendations, func(known recommendation) bool {
-				return known.Action == one.Action || one.resource != "" && known.resource == one.resource
-			}); {
-			case i >= 0 && one.amount > r.Recommendations[i].amount:
-				r.Recommendations[i] = one
-			case i < 0 && len(r.Recommendations) < maxRecommendations:
+			isKnown := slices.ContainsFunc(r.Recommendations, func(known recommendation) bool { return known.Action == one.Action && known.topic == one.topic })
+			if !isKnown && len(r.Recommendations) < maxRecommendations {
 				r.Recommendations = append(r.Recommendations, one)
 			}
 		}
 	}
-	return nil
 }
 
 // rank orders the misses before the other rows: those of a fault, other measured ones, and those of a model, whose value can be far from
@@ -127,130 +118,46 @@ func (r *row) rank(d diagnosis) int {
 }
 
 // diagnose explains a row that has a value.
-func (v *validation) diagnose(x *row, set *results.Set, profiles *artifact.Tree) (diagnosis, error) {
+func (v *validation) diagnose(x *row, set *results.Set) diagnosis {
 	rows := slices.DeleteFunc(set.Rows(), func(r *results.Row) bool {
 		return r.Package != x.Package || r.Samples[0].Base != x.benchmark.function() || r.Invalid() == len(r.Samples)
 	})
 	switch failed := v.onProcesses.Errors[x.Benchmark]; {
 	case failed != "" && x.Verdict == baseline.Miss:
-		return diagnosis{cause: "Operations failed: " + failed + ".", isFault: true}, nil
-	case x.Verdict == baseline.Busy:
+		return diagnosis{cause: "Operations failed: " + failed + ".", isFault: true}
+	case x.Verdict == baseline.Busy && v.accountOf(x).Account == nil:
 		return diagnosis{cause: "Other programs kept the CPUs busy.", recommendations: []recommendation{{
 			Action: "Stop other programs, or use another machine, and validate again.", Evidence: []string{strings.Split(x.Note, ": ")[0]},
-		}}}, nil
+		}}}
 	case x.benchmark.isOnProcesses() && x.Verdict == baseline.Missing:
-		return diagnosis{cause: "It has no verdict: " + x.Note + "."}, nil
+		return diagnosis{cause: "It has no verdict: " + x.Note + "."}
 	case x.benchmark.isOfStorage():
-		return diagnosis{cause: "Measured: " + v.onProcesses.Evidence[x.benchmark.name] + "."}, nil
+		return diagnosis{cause: "Measured: " + v.onProcesses.Evidence[x.benchmark.name] + "."}
 	case x.benchmark.isOfScaleOut():
-		return diagnoseScaleOut(x, rows), nil
+		return diagnoseScaleOut(x, rows)
 	case x.benchmark == overload:
-		return diagnosis{cause: v.onProcesses.Evidence[x.Unit]}, nil
+		return diagnosis{cause: v.onProcesses.Evidence[x.Unit]}
 	case x.benchmark == soak:
-		return diagnosis{cause: "After the first third of the run, " + v.onProcesses.Growth[x.Unit] + "."}, nil
-	case v.options.isDeployed():
-		return diagnoseDeployment(x), nil
-	case x.benchmark.isOnProcesses():
-		return v.diagnoseProcesses(x, set), nil
+		return diagnosis{cause: "After the first third of the run, " + v.onProcesses.Growth[x.Unit] + "."}
+	case x.benchmark.role == study && x.benchmark.isOnProcesses():
+		return diagnoseScalingOnProcesses(x, set.Rows(), rows)
 	case x.benchmark.role == study:
-		return diagnoseScaling(rows), nil
-	case x.Verdict != baseline.Pass && v.throttled >= machineload.Busy:
-		cause, advice := quotaCause(v.quota.CPUs, v.throttled), quotaAdvice(v.quota.CPUs, max(1/x.headroom(), 1))
-		advice.Evidence = []string{strings.TrimSuffix(cause, ".")}
-		return diagnosis{cause: cause, recommendations: []recommendation{advice}}, nil
+		return diagnoseScaling(rows)
 	}
-	c := &advice.Case{Row: rows[slices.IndexFunc(rows, func(r *results.Row) bool { return r.Name == x.Benchmark })]}
-	if err := addProfiles(c, profiles); err != nil {
-		return diagnosis{}, err
-	}
-	d := diagnosis{cause: describeLoop(c.Row, rows)}
-	for i, a := range advice.Judge(c) {
-		rule := advice.Rules()[slices.IndexFunc(advice.Rules(), func(r advice.Rule) bool { return r.Name == a.Rule })]
-		if i == 0 {
-			d.cause = rule.Premise
-		}
-		d.recommendations = append(d.recommendations, recommendation{Action: rule.Remedy, Evidence: evidenceOf(a), Command: v.inSource(a.WhatIf)})
-	}
-	if d.recommendations == nil && x.Verdict == baseline.Miss {
-		d.recommendations = v.recommendWithoutRule(c.Row, d.cause)
-	}
-	return d, nil
+	return v.diagnoseByAccount(x, rows[slices.IndexFunc(rows, func(r *results.Row) bool { return r.Name == x.Benchmark })])
 }
 
-func diagnoseDeployment(x *row) diagnosis {
-	d := diagnosis{cause: "A client cannot see which resource of the nodes is saturated: their status pages show it."}
-	if x.Verdict == baseline.Miss {
-		d.recommendations = []recommendation{{
-			Action: "Run a load that reads the metrics of the nodes: it names their bottleneck.", Evidence: []string{cmp.Or(x.Note, x.Quantity+" "+x.valueText())},
-			Command: program.Line() + " load smallbank ADDRESS --rate max --metrics HTTP-ADDRESS",
-		}}
+// diagnoseScalingOnProcesses explains a row of the scaling on hosts. sizes has its results.
+func diagnoseScalingOnProcesses(x *row, all, sizes []*results.Row) diagnosis {
+	d, action := diagnosis{cause: scalingCause(all)}, "Keep a transaction in one shard, and run it on the node that leads that shard."
+	if i := slices.IndexFunc(sizes, func(r *results.Row) bool { return r.Name == x.Benchmark }); i >= 0 && x.Unit == "load-cv" {
+		d.cause = fmt.Sprintf("The busiest node has %.2g times the mean load, in %s.", sizes[i].Median("load-max"), x.Benchmark)
+		action = "Look for a node that leads more shards or has more clients than the others: use more shards, and a longer --duration."
+	}
+	if x.Verdict != baseline.Pass {
+		d.recommendations = []recommendation{{Action: action, Evidence: []string{x.Quantity + " " + x.valueText() + ", baseline " + x.limitText()}}}
 	}
 	return d
-}
-
-// recommendWithoutRule returns the next step for a miss that no rule explains.
-func (v *validation) recommendWithoutRule(r *results.Row, cause string) []recommendation {
-	text, _ := r.Samples[0].Key("clients")
-	clients, err := strconv.Atoi(text)
-	if err != nil {
-		return nil
-	}
-	return []recommendation{{
-		Action:   "Measure with twice the clients: if the throughput rises with them, shorten the wait of each operation.",
-		Evidence: []string{cause}, Command: v.inSource(r.RerunCommand("", results.Key{Name: "clients", Value: strconv.Itoa(2 * clients)})),
-	}}
-}
-
-// addProfiles adds the profiles and meters of the case's profiled run, if there was one.
-func addProfiles(c *advice.Case, profiles *artifact.Tree) error {
-	i := slices.IndexFunc(profiles.Folders, func(f *artifact.Folder) bool { return f.Sample.Name == "Benchmark"+c.Row.Name })
-	if i < 0 {
-		return nil
-	}
-	f := profiles.Folders[i]
-	c.Seconds, c.Profiles = float64(f.Sample.Elapsed)/1e9, map[string]*advice.Profile{}
-	if e, ok := profiles.Environments[f.Sample.Process]; ok {
-		c.Machine = &e
-	}
-	if meters, ok, err := f.Meters(); err != nil {
-		return err
-	} else if ok {
-		c.Meters = &meters
-	}
-	for _, name := range []string{"cpu.pprof", "mutex.pprof"} {
-		if !f.Has(name) {
-			continue
-		}
-		if p, ok, err := advice.ReadProfile(filepath.Join(f.Dir, name)); err != nil {
-			return err
-		} else if ok {
-			c.Profiles[name] = p
-		}
-	}
-	return nil
-}
-
-// describeLoop is the cause if no resource is saturated. family has the rows of the benchmark's kinds of operations.
-func describeLoop(all *results.Row, family []*results.Row) string {
-	text := "No resource is saturated: each client waits for its reply, so latency limits the throughput."
-	spent := func(r *results.Row) float64 { return r.Median("ops/s") * r.Median("avg-ns") }
-	if kinds := slices.DeleteFunc(slices.Clone(family), func(r *results.Row) bool { return r == all }); len(kinds) > 0 && spent(all) > 0 {
-		most := slices.MaxFunc(kinds, func(a, b *results.Row) int { return cmp.Compare(spent(a), spent(b)) })
-		kind, _ := most.Samples[0].Key("kind")
-		text += fmt.Sprintf(" Operations of the kind %s take %s of the clients' time.", kind, percent(spent(most)/spent(all)))
-	}
-	return text
-}
-
-// evidenceOf lists the facts of an advice, and the most that it can gain.
-func evidenceOf(a *advice.Advice) (list []string) {
-	for _, f := range a.Evidence {
-		list = append(list, f.Name+" "+format(f.Value, f.Unit))
-	}
-	for _, f := range a.Against {
-		list = append(list, "against it: "+f.Name+" "+format(f.Value, f.Unit))
-	}
-	return append(list, fmt.Sprintf("at best %s instead of %s (%s)", format(a.Gain.To, a.Gain.Unit), format(a.Gain.From, a.Gain.Unit), a.Gain.How))
 }
 
 // inSource returns a go test command for the shell, such that it works in the working directory. It returns "" if the
@@ -308,7 +215,7 @@ func diagnoseScaling(rows []*results.Row) diagnosis {
 	return d
 }
 
-// format formats a value in a unit of a benchmark line or of package advice.
+// format formats a value in a unit of a benchmark line or of an advice.Fact.
 func format(v float64, unit string) string {
 	switch unit {
 	case "share", "load-cv", GoodputUnit:

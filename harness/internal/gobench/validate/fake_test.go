@@ -3,6 +3,7 @@ package validate
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,10 +12,13 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -24,7 +28,9 @@ type fakeMachine struct {
 	variables map[string]string
 	others    float64 // share of other programs before the run
 	// values can replace the values of a case's line. "fail" makes the case fail.
-	values    func(name string) string
+	values func(name string) string
+	// account, if set, is that of each profiled run.
+	account   *accounting.Account
 	runs      []fakeRun
 	builds    int
 	processes MeasureProcesses
@@ -121,12 +127,28 @@ func (m *fakeMachine) program(dir, _ string) cli.GoTest {
 					fmt.Fprintf(out, "# case Benchmark%s 2s\n", name)
 				case slices.Contains(args, "-test.bench="+pattern):
 					m.runs = append(m.runs, fakeRun{name, env})
+					if err := m.writeAccount(name, args, env); err != nil {
+						return 0, err
+					}
 					return m.measure(b, name, env, out)
 				}
 			}
 		}
 		return 0, nil
 	}
+}
+
+func (m *fakeMachine) writeAccount(name string, args []string, env map[string]string) error {
+	if m.account == nil || env["PHANTOM_PROFILE"] == "" {
+		return nil
+	}
+	const flag = "-test.outputdir="
+	dir, err := os.MkdirTemp(args[slices.IndexFunc(args, func(a string) bool { return strings.HasPrefix(a, flag) })][len(flag):], "")
+	if err != nil {
+		return err
+	}
+	sample := artifact.Sample{Package: module, Name: "Benchmark" + name, Procs: 2, Process: "p", Iterations: 1, Start: time.Now(), Mode: "quick"}
+	return errors.Join(m.account.Write(dir), artifact.WriteSample(dir, sample))
 }
 
 // measure prints a sample. Samples of a case differ a little.

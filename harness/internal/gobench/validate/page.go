@@ -59,7 +59,11 @@ func (r *record) notices() (list []report.Notice) {
 		list = append(list, report.Notice{Kind: "bottleneck", Text: b.Summary + " " + b.Cause})
 	}
 	for _, x := range r.Recommendations {
-		list = append(list, report.Notice{Kind: "advice", Text: x.Subject + ": " + x.Action + " Evidence: " + strings.Join(x.Evidence, "; ") + ".", Where: x.Command})
+		text := x.Subject + ": " + strings.TrimSpace(x.Cause+" Evidence: "+strings.Join(x.Evidence, "; ")+". "+x.Action)
+		if x.Gain != "" {
+			text += " Gain: " + x.Gain + "."
+		}
+		list = append(list, report.Notice{Kind: "advice", Text: text, Where: x.Command})
 	}
 	if r.Against != nil {
 		list = append(list, report.Notice{Kind: "change", Text: r.Against.String()})

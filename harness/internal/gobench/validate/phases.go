@@ -129,6 +129,7 @@ func (v *validation) processTasks() (tasks []task) {
 			sql += samples * p.Length
 		}
 	}
+	sql += 3 * p.AccountLength()
 	// Two mixes with all CPUs and with half, and a warm-up each. Half the memory is rarely a limit.
 	vertical := time.Duration(4*min(p.Samples, 6)+2) * p.ProbeLength()
 	switch {
@@ -149,7 +150,7 @@ func (v *validation) processTasks() (tasks []task) {
 			add(ClusterPart, length, fill+12*time.Second)
 			break
 		}
-		add(ClusterPart, length+2*samples*p.Length, fill+18*time.Second)
+		add(ClusterPart, length+2*(samples*p.Length+p.AccountLength()), fill+18*time.Second)
 		add(ScalingPart, 3*samples*p.Length/2+5*p.ProbeLength(), 5*fill+20*time.Second) // three sizes
 	}
 	if length, work := p.ScaleOut.length(); length > 0 {

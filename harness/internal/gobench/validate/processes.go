@@ -57,6 +57,8 @@ type ProcessPlan struct {
 // ProcessResults are the measurements of a plan.
 type ProcessResults struct {
 	Text string // benchmark text
+	// Accounts has where the time of each case went, by its function.
+	Accounts map[string]Explained
 	// Timeline has the resources of the hosts, the throughput and the faults, on one time axis.
 	Timeline []report.Panel
 	// Hosts has the facts of each.
@@ -152,6 +154,12 @@ func (p *ProcessPlan) ProbeLength() time.Duration {
 	return min(max(p.Length/3, 250*time.Millisecond), 5*time.Second)
 }
 
+// AccountLength returns the length of the run that finds the account of a case. A second has enough samples of a CPU profile, and of
+// PostgreSQL's wait events.
+func (p *ProcessPlan) AccountLength() time.Duration {
+	return min(max(6*p.Length, time.Second), 3*time.Second)
+}
+
 // ScalingName returns the name of a size of the scaling.
 func ScalingName(hasOwnCPUs bool, nodes string) string {
 	if hasOwnCPUs {
@@ -159,6 +167,17 @@ func ScalingName(hasOwnCPUs bool, nodes string) string {
 	}
 	return processScaling + "/cpus=shared/nodes=" + nodes
 }
+
+// The stages of a request. ProcessStage has the time of each on an idle cluster.
+const (
+	WireStage       = "wire"
+	TransportStage  = "transport"
+	SyncStage       = "sync"
+	PlannerStage    = "planner"
+	ExecutionStage  = "execution"
+	CommitStage     = "commit"
+	ReadCommitStage = "read-commit"
+)
 
 // StageName returns the name of the time that a stage of a request takes.
 func StageName(stage string) string { return processStage + "/stage=" + stage }

@@ -25,7 +25,6 @@ import (
 // A fakeCluster has the figures of processes. They meet all baselines until a test changes them.
 type fakeCluster struct {
 	rates      map[string]float64 // by benchmark
-	stages     map[string]float64 // in ms
 	resources  string
 	hasOwnCPUs bool
 	scaling    map[int]float64    // the capacity by size
@@ -44,7 +43,6 @@ type fakeCluster struct {
 func newFakeCluster() *fakeCluster {
 	return &fakeCluster{
 		rates:     map[string]float64{ProcessClusterOps: 20_000, ProcessCommands: 9000, ProcessTransactions: 2000, ProcessQueries: 5000, ProcessCrossShard: 3000},
-		stages:    map[string]float64{WireStage: 0.1, TransportStage: 0.1, SyncStage: 0.2, PlannerStage: 0.3, ExecutionStage: 0.1, CommitStage: 0.1},
 		resources: "0.3 cpu-busy 0.05 load-cv 1.05 load-max",
 		half:      HalfMemory, memory: 1e9,
 		hasOwnCPUs: true, scaled: 5000, scaling: map[int]float64{3: 3000, 6: 5990, 12: 11_900},
@@ -82,9 +80,7 @@ func (f *fakeCluster) measure(_ context.Context, _ *cli.Console, p *ProcessPlan)
 	for size, rate := range map[Resources]int{AllResources: 2000, f.half: 1500} {
 		fmt.Fprintf(&text, "Benchmark%s 5000 %d ops/s 1e7 avg-ns 3e8 rss-B %g memory-limit-B\n", VerticalName("transactions", size), rate, f.memory)
 	}
-	for stage, ms := range f.stages {
-		fmt.Fprintf(&text, "Benchmark%s 100 %g p50-ns\n", StageName(stage), ms*1e6)
-	}
+	fmt.Fprintf(&text, "Benchmark%s 100 1e5 p50-ns\n", StageName(WireStage))
 	if !p.OnlySQL && len(p.Only)+len(p.Deployed) == 0 && (f.ending.Failure == nil || f.ending.HasBegunScaling) {
 		p.Begin(ScalingPart, ProcessResults{Text: regexp.MustCompile(`.*ProcessScaling.*\n`).ReplaceAllString(text.String(), "")})
 	}
@@ -197,33 +193,6 @@ func TestScalingOnProcesses(t *testing.T) {
 	}
 }
 
-// .ci/bench/planted does the same with a real database.
-func TestBottleneckOfProcesses(t *testing.T) {
-	slow := func(stage string, ms float64, benchmark string) func(*fakeCluster) {
-		return func(f *fakeCluster) { f.stages[stage], f.rates[benchmark] = ms, f.rates[benchmark]/8 }
-	}
-	using := func(resources string) func(*fakeCluster) {
-		return func(f *fakeCluster) { f.resources, f.rates[ProcessTransactions] = resources, 500 }
-	}
-	for want, plant := range map[string]func(*fakeCluster){
-		"is the TCP transport":            slow(TransportStage, 5, ProcessClusterOps),
-		"is the wire protocol":            slow(WireStage, 20, ProcessQueries),
-		"is the sync":                     slow(SyncStage, 15, ProcessCommands),
-		"is the planner":                  slow(PlannerStage, 200, ProcessQueries),
-		"is the commit":                   slow(CommitStage, 60, ProcessTransactions),
-		"has 1.5 times the mean load":     using("0.95 cpu-busy 0.35 load-cv 1.5 load-max"),
-		"Give the nodes 3 CPUs":           using("0.95 cpu-busy 0.05 load-cv 1.05 load-max"),
-		"Raise the CPU quota to 1.5 CPUs": using("0.3 cpu-busy 0.05 load-cv 1.05 load-max 0.9 cpu-throttled 0.5 cpu-quota"),
-	} {
-		f := newFakeCluster()
-		plant(f)
-		o, _ := f.validate(t, "--hosts", "local")
-		r := o.record(t)
-		require.Equal(t, cli.StatusMiss, o.status, want)
-		require.Contains(t, r.Bottleneck.Cause+r.Recommendations[0].Action, want)
-	}
-}
-
 func TestFailureOnProcesses(t *testing.T) {
 	f := newFakeCluster()
 	f.ending.Failure, f.scaling = errors.New("it had grown by 7, expected 0"), nil
@@ -265,14 +234,6 @@ func TestProcessesThatDoNotStartLeaveTheOtherRows(t *testing.T) {
 	require.Equal(t, cli.StatusMissing, o.status, o.stdout)
 	require.Contains(t, o.stdout, "13 pass, 18 not measured")
 	require.Contains(t, o.stdout, "no ports")
-}
-
-func TestOneAmountIsRecommended(t *testing.T) {
-	f := newFakeCluster()
-	f.resources, f.rates[ProcessTransactions], f.rates[ProcessQueries] = "0.95 cpu-busy 0.05 load-cv 1.05 load-max", 200, 1500
-	o, _ := f.validate(t, "--hosts", "local")
-	require.Len(t, o.record(t).Recommendations, 1)
-	require.Contains(t, o.stdout, "Give the nodes 5 CPUs")
 }
 
 func TestEndToEndRows(t *testing.T) {

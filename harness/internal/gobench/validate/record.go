@@ -40,6 +40,8 @@ type record struct {
 	Rows       []*row          `json:"baselines"`
 	Vertical   verticalScaling `json:"vertical_scaling,omitempty"`
 	ScaleOut   scaleOut        `json:"scale_out,omitempty"`
+	// Accounts say where the time of each benchmark with a baseline went.
+	Accounts []benchmarkAccount `json:"accounts,omitempty"`
 	// Coverage says what the rows have measured.
 	Coverage string `json:"coverage,omitempty"`
 	// Bottleneck is absent if nothing was measured.
@@ -93,9 +95,10 @@ func (v *validation) conclude(took time.Duration) (*record, error) {
 		v.addChanges(r, set)
 	}
 	r.setVerdict()
-	if err := v.explain(r, set); err != nil {
+	if err := v.addAccounts(r); err != nil {
 		return nil, err
 	}
+	v.explain(r, set)
 	page, err := v.page(r, set, samples)
 	if err != nil {
 		return nil, err

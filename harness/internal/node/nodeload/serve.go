@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/consensus/account"
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/base/latencycodec"
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
@@ -46,6 +48,8 @@ type Request struct {
 	Length time.Duration
 	// Place is that of the node, from 0, among the Places nodes of its host.
 	Place, Places int
+	// IsMetered asks for Reply.Parts.
+	IsMetered bool
 }
 
 // A Reply has the outcomes of a request.
@@ -53,6 +57,8 @@ type Reply struct {
 	Latency []byte // an encoded histogram of the successes
 	Errors  errorkinds.Counts
 	Elapsed time.Duration
+	// Parts say where the successes have spent their time.
+	Parts []accounting.Part
 	// Operations are those that the node's shards have served since its start.
 	Operations uint64
 	// MemoryBytes is the node's --memory.
@@ -130,15 +136,31 @@ func run(ctx context.Context, r *Request, clients []*client) *Reply {
 		running.Go(func() {
 			latencies := pool.Recorder()
 			defer latencies.Flush()
+			ctx, meter := ctx, account.NewMeter(ctx, uint64(c.node.ID()))
+			if r.IsMetered {
+				ctx = meter.Context()
+				meter.FollowCalls() // all nodes run this program
+			}
+			var parts account.Parts
 			for begin := clock.Now(); begin < r.Length && ctx.Err() == nil; begin = clock.Now() {
+				meter.Start()
 				switch did, err := c.do(ctx, r); {
 				case err != nil:
 					mu.Lock()
 					reply.Errors.Add(err)
 					mu.Unlock()
 				case did:
-					latencies.Record(clock.Now() - begin)
+					took := clock.Now() - begin
+					latencies.Record(took)
+					if r.IsMetered {
+						parts = meter.Stop(took, parts)
+					}
 				}
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			for _, p := range parts {
+				reply.Parts = append(reply.Parts, accounting.Part{State: accounting.StateOf(p.State), Node: p.Node, Time: p.Time})
 			}
 		})
 	}

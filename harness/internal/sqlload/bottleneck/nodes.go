@@ -44,17 +44,25 @@ type statementReading struct {
 	times map[accounting.Part]time.Duration // by state and node
 }
 
-// readCluster returns nil if the server has no account, as before version 0.6.
-func readCluster(ctx context.Context, conn *pgconn.PgConn) *clusterReading {
+// readNodes is readCluster without the statements, of which there can be thousands.
+func readNodes(ctx context.Context, conn *pgconn.PgConn) *clusterReading {
 	nodes, err := sqlrows.Query(ctx, conn, nodesQuery)
 	if err != nil {
+		return nil
+	}
+	return &clusterReading{map[statementAt]*statementReading{}, nodes}
+}
+
+// readCluster returns nil if the server has no account, as before version 0.6.
+func readCluster(ctx context.Context, conn *pgconn.PgConn) *clusterReading {
+	reading := readNodes(ctx, conn)
+	if reading == nil {
 		return nil
 	}
 	rows, err := sqlrows.Query(ctx, conn, timeQuery)
 	if err != nil {
 		return nil
 	}
-	reading := &clusterReading{map[statementAt]*statementReading{}, nodes}
 	for _, r := range rows {
 		at := statementAt{r[0], r[1]}
 		s := reading.statements[at]
@@ -139,7 +147,10 @@ func (o *Observer) profileNodes(ctx context.Context) *profile.Profile {
 	if conn == nil {
 		return nil
 	}
-	now := readCluster(ctx, conn)
+	now := readNodes(ctx, conn)
+	if !o.server.AlwaysProfiles {
+		now = readCluster(ctx, conn)
+	}
 	_ = conn.Close(ctx)
 	if now == nil {
 		return nil
@@ -148,7 +159,7 @@ func (o *Observer) profileNodes(ctx context.Context) *profile.Profile {
 	for _, s := range now.statementsSince(o.first) {
 		interim.Parts = append(interim.Parts, s.parts...)
 	}
-	if len(interim.Parts) > 0 && interim.ShareOf(accounting.Running, accounting.CPUWait) < minProfiledShare && !o.server.AlwaysProfiles {
+	if len(interim.Parts) > 0 && interim.ShareOf(accounting.Running, accounting.CPUWait) < minProfiledShare {
 		return nil
 	}
 	nodes := now.nodesSince(o.first)
@@ -174,7 +185,7 @@ func (o *Observer) profileNode(ctx context.Context, node uint64) *profile.Profil
 	}
 	defer conn.Close(ctx)
 	values, err := sqlrows.Column(ctx, conn, "select encode(phantom_cpu_profile($1, $2), 'hex')",
-		strconv.AppendUint(nil, node, 10), fmt.Append(nil, profileLength.Seconds()))
+		strconv.AppendUint(nil, node, 10), fmt.Append(nil, cmp.Or(o.server.ShortLength*3/4, profileLength).Seconds()))
 	if err != nil || len(values) == 0 {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package bottleneck
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"sync"
@@ -23,6 +24,8 @@ type Server struct {
 	IsPostgreSQL bool
 	// AlwaysProfiles asks for the CPU profile of PhantomDB's nodes even if the load hardly needs CPUs.
 	AlwaysProfiles bool
+	// ShortLength, if set, is the length of a load that only runs for its account. The profile then fits into it, and no plans are asked for.
+	ShortLength time.Duration
 }
 
 // An Observer collects the account of a server during a load.
@@ -62,6 +65,9 @@ func Observe(ctx context.Context, s Server) *Observer {
 		if !s.IsPostgreSQL {
 			o.trips = trace.ReadRoundTrips(starting, o.conn)
 			o.first = readCluster(starting, o.conn)
+			if now := readNodes(starting, o.conn); now != nil && o.first != nil { // without the CPU time of that reading
+				o.first.nodes = now.nodes
+			}
 		}
 	}
 	o.local = readLocal(o.localBackend())
@@ -74,7 +80,7 @@ func Observe(ctx context.Context, s Server) *Observer {
 		o.sampling.Go(func() {
 			profiling, cancel := context.WithTimeout(ctx, profileDelay+profileLength+2*queryTimeout)
 			defer cancel()
-			if pace.Sleep(sampling, profileDelay) {
+			if pace.Sleep(sampling, cmp.Or(s.ShortLength/8, profileDelay)) {
 				o.profile = o.profileNodes(profiling)
 			}
 		})
@@ -173,7 +179,7 @@ func (o *Observer) Finish(ctx context.Context, load Load) *Evidence {
 			e.RoundTrips[s.Key] = now.Mean(s.Example.SQL, o.trips)
 		}
 	}
-	if e.isWorthExplaining() && len(e.Statements) > 0 {
+	if e.isWorthExplaining() && len(e.Statements) > 0 && o.server.ShortLength == 0 {
 		e.Plans = o.explainSlowest(ctx, e)
 	}
 	return e

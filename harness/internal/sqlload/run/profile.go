@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/bottleneck"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/result"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/schedule"
 )
 
 // profile calls measure, which adds measurements, and finds where their time went. Of a curve it covers the capacity.
@@ -32,14 +33,7 @@ func (r *Run) profile(ctx context.Context, measure func()) {
 	if observer == nil {
 		return
 	}
-	after := clients.effort()
-	for i := range after.generators {
-		after.generators[i].CPU -= before.generators[i].CPU
-	}
-	load := bottleneck.Load{
-		Clients: cfg.Clients, Elapsed: time.Since(begin), Transactions: after.begun - before.begun, Conflicts: after.conflicts - before.conflicts,
-		Statements: res.Statements, IsPostgreSQL: res.Server.IsPostgreSQL(), Generators: after.generators, Scripts: cfg.Scripts, Client: r.Client(),
-	}
+	load := r.loadSince(begin, before)
 	for _, run := range res.Measurements {
 		x := run.Result
 		if load.IsAtLimit = load.IsAtLimit || x.Lag == nil || res.JudgeRow(run).State == slo.Missed; x.Invalid != "" {
@@ -54,6 +48,30 @@ func (r *Run) profile(ctx context.Context, measure func()) {
 	if observing.Err() == nil && (res.HasFigures() || load.Late != "") {
 		res.Advice, res.Account = bottleneck.Judge(evidence), evidence.Account
 	}
+}
+
+// loadSince returns what the clients have done since an earlier effort. The result must have the statements of that time.
+func (r *Run) loadSince(begin time.Time, before effort) bottleneck.Load {
+	after := r.clients.effort()
+	for i := range after.generators {
+		after.generators[i].CPU -= before.generators[i].CPU
+	}
+	return bottleneck.Load{
+		Clients: r.config.Clients, Elapsed: time.Since(begin), Transactions: after.begun - before.begun, Conflicts: after.conflicts - before.conflicts,
+		Statements: r.Result.Statements, IsPostgreSQL: r.Result.Server.IsPostgreSQL(), Generators: after.generators, Scripts: r.config.Scripts, Client: r.Client(),
+	}
+}
+
+// MeasureAccount runs a short closed loop on PhantomDB or PostgreSQL, only for its account and its CPU profile. It needs Options.Times.
+func (r *Run) MeasureAccount(ctx context.Context, length time.Duration) (*bottleneck.Evidence, error) {
+	observer := bottleneck.Observe(ctx, bottleneck.Server{
+		Config: r.config.Nodes[0], IsPostgreSQL: r.Result.Server.IsPostgreSQL(), AlwaysProfiles: true, ShortLength: length,
+	})
+	r.clients.takeStatements()
+	begin, before := time.Now(), r.clients.effort()
+	_, err := r.MeasurePhase(ctx, schedule.Phase{Length: length})
+	r.Result.Statements = r.clients.takeStatements()
+	return observer.Finish(ctx, r.loadSince(begin, before)), err
 }
 
 // seeksBottleneck reports whether the run gets advice. Under faults, these are the cause of what goes wrong.
