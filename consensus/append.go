@@ -2,12 +2,9 @@ package consensus
 
 import (
 	"fmt"
-	"time"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
-
-	"github.com/phantomdb/phantomdb/consensus/transport"
 )
 
 // A logWrite is a write to the log in progress and the messages to send when it is durable.
@@ -17,20 +14,14 @@ type logWrite struct {
 	term       uint64 // term of the leader that proposed ownBatches
 	ownBatches int
 	err        error
-
-	// For the accounts of proposals. first and last are the indexes of a leader's entries, and the others are only set if isTimed.
-	isTimed                    bool
-	first, last                uint64
-	arrival                    transport.Arrival
-	writeTimeBefore, writeTime time.Duration // of the disk
-	report                     [3]uint64
+	times      *writeTimes // nil unless it has a metered batch
 }
 
 // Written implements raftlog.Completion. It posts the result of the write to the replica's worker, which runs logWritten.
 func (d *logWrite) Written(err error) {
 	d.err = err
-	if d.isTimed {
-		d.writeTime = d.r.host.log.Disk().WriteTime(0) // no write runs now
+	if d.times != nil {
+		d.times.writeTime = d.r.host.log.Disk().WriteTime(0) // no write runs now
 	}
 	d.r.worker.post(input{kind: inputLogWritten, h: d.r.host, r: d.r, msg: d})
 }
@@ -58,7 +49,9 @@ func (r *replica) appendLog(m *pb.Message) {
 		return
 	}
 	w := &logWrite{r: r, responses: m.GetResponses(), term: r.term, ownBatches: own}
-	r.timeWrite(w, m.GetEntries())
+	if r.times.isWriteDue {
+		r.timeWrite(w, m.GetEntries())
+	}
 	r.log.Append(hs, m.GetEntries(), w)
 }
 
@@ -75,10 +68,8 @@ func (r *replica) logWritten(d *logWrite) {
 			r.noteStable()
 		}
 	}
-	if d.isTimed && d.ownBatches > 0 {
+	if d.times != nil {
 		r.noteWritten(d)
-	} else if d.isTimed {
-		d.reportWrite()
 	}
 	r.sendResponses(d.responses)
 }

@@ -175,7 +175,9 @@ func (t *applyTask) run(a *applyBatch) {
 	r.machineApplied.Store(last.GetIndex())
 	for _, own := range t.ownBatches {
 		if own != nil && own.count > 0 {
-			own.times.apply = took
+			if own.times != nil {
+				own.times.apply = took
+			}
 			r.finishBatch(own, nil)
 		}
 	}

@@ -43,7 +43,7 @@ type batch struct {
 	// Position in the log, set when Raft appends the entry.
 	index, term uint64
 
-	times batchTimes // clients set only isMetered
+	times *batchTimes // nil unless a command is metered
 
 	// Set before done is closed.
 	results []Result

@@ -59,7 +59,10 @@ func (h *Host) propose(ctx context.Context, g GroupID, kind byte, c Command) (Re
 	if c.Meter == nil {
 		c.Meter = account.Of(ctx)
 	}
-	wait := c.Meter.Begin()
+	var wait account.Wait
+	if c.Meter != nil {
+		wait = c.Meter.Begin()
+	}
 	b, pos, err := r.enqueue(kind, &c)
 	if err != nil {
 		return Result{}, err
@@ -142,8 +145,8 @@ func (r *replica) enqueue(kind byte, c *Command) (*batch, int, error) {
 	}
 	pos := b.add(kind, c)
 	b.bytes += size
-	if c.Meter != nil {
-		b.times.isMetered = true
+	if c.Meter != nil && b.times == nil {
+		b.times = new(batchTimes)
 	}
 	if b.standalone {
 		r.standalone.Add(1)

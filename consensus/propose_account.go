@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/phantomdb/phantomdb/consensus/account"
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 )
 
@@ -17,18 +17,19 @@ import (
 //	queued -> proposed -> own write ---------------------------------------------> committed -> applied -> client runs
 //	                   \-> network -> backlog -> follower's write -> network -> backlog -/
 //
-// A follower reports its part in its acknowledgement, in fields that Raft does not use there, and that older nodes ignore.
+// An append with a metered batch has a Vote. The follower then reports its part in the Commit, Vote and LogTerm of its acknowledgement. Raft
+// does not use these fields in these messages, and older nodes ignore them.
 
 // A batchTimes has the instants of a batch that has a metered command.
 type batchTimes struct {
-	isMetered  bool
-	wasBlocked bool   // by an earlier batch, until it was proposed
-	acks       int8   // of followers, up to those that a quorum needs
-	follower   NodeID // whose acknowledgement counted last
+	wasBlocked bool // by an earlier batch, until it was proposed
+	acks       int8 // of followers, up to those that a quorum needs
 
 	proposed  account.Instant
 	committed account.Instant // the end of the later path so far
 	apply     time.Duration
+
+	follower NodeID // whose acknowledgement counted last
 
 	// The later path so far. It is the leader's own write if via is 0.
 	via     NodeID
@@ -38,93 +39,142 @@ type batchTimes struct {
 	writeTime time.Duration // the disk's when it was proposed
 }
 
-// A replicationTimes is a replica's state for the accounts of proposals. It is owned by the worker.
+// A writeTimes has the instants of a write with a metered batch.
+type writeTimes struct {
+	first, last                uint64            // the indexes of a leader's entries
+	arrival                    transport.Arrival // of a follower's
+	writeTimeBefore, writeTime time.Duration     // of the disk
+	report                     [3]uint64
+}
+
+// A replicationTimes is a replica's state for the accounts of proposals. The worker owns it, except for arrival.
 type replicationTimes struct {
-	isBlocked bool              // the next batch has had to wait for an earlier one
-	appended  transport.Arrival // of the first entries that the follower is yet to write
+	isBlocked  bool // the next batch has had to wait for an earlier one
+	isWriteDue bool // the next write has a metered batch
+	// meteredUpTo is the index of the leader's last metered batch, 0 if all are applied.
+	meteredUpTo uint64
+	// arrival is that of the first message about a metered batch that the worker has not handled.
+	arrival  atomicptr.Pointer[transport.Arrival]
+	appended transport.Arrival // of the metered entries that the follower is yet to write
 }
 
-// noteProposed follows the proposal of a batch to Raft.
-func (r *replica) noteProposed(b *batch) {
-	if t := &b.times; t.isMetered {
-		t.proposed, t.wasBlocked = account.Now(), r.times.isBlocked
-		t.writeTime = r.host.log.Disk().WriteTime(t.proposed)
-	}
-}
-
-// timeWrite prepares the write of some entries: on the leader if a batch among them is metered, and on a follower of a node that reports.
-func (r *replica) timeWrite(w *logWrite, entries []*pb.Entry) {
-	arrival := r.times.appended
-	r.times.appended = transport.Arrival{}
-	switch {
-	case w.ownBatches > 0:
-		w.isTimed = slices.ContainsFunc(r.inflight[len(r.inflight)-w.ownBatches:], func(b *batch) bool { return b.times.isMetered })
-		w.first, w.last = entries[0].GetIndex(), entries[len(entries)-1].GetIndex()
-	case len(entries) > 0 && r.role != raft.StateLeader && r.host.checksHealth():
-		now := account.Now()
-		if arrival.At == 0 {
-			arrival.At = now
-		}
-		w.isTimed, w.arrival, w.writeTimeBefore = true, arrival, r.host.log.Disk().WriteTime(now)
-	}
-}
-
-// noteWritten follows the leader's write of its entries up to an index.
-func (r *replica) noteWritten(w *logWrite) {
-	var now account.Instant
-	for _, b := range r.inflight {
-		if t := &b.times; t.isMetered && w.first <= b.index && b.index <= w.last {
-			if now == 0 {
-				now = account.Now()
+// ReceiveAt is Receive for messages whose arrival is known. It implements transport.ArrivalReceiver.
+func (h *Host) ReceiveAt(from NodeID, msgs []transport.Message, arrival transport.Arrival) {
+	for i := range msgs {
+		if m := &msgs[i]; m.Kind == kindRaft && m.Group != 0 && isAboutMeteredBatch(m.Raft) {
+			if r, err := h.replica(m.Group); err == nil {
+				atomicptr.CompareAndSwap(&r.times.arrival, nil, new(arrival))
 			}
-			t.committed, t.via, t.sync = now, 0, w.writeTime-t.writeTime
+		}
+	}
+	h.Receive(from, msgs)
+}
+
+func isAboutMeteredBatch(m *pb.Message) bool {
+	return m != nil && m.Vote != nil && (m.GetType() == pb.MsgApp || m.GetType() == pb.MsgAppResp)
+}
+
+// takeArrival returns when the message that the worker handles has arrived. Without a known arrival that is now.
+func (r *replica) takeArrival(now account.Instant) transport.Arrival {
+	a := atomicptr.Load(&r.times.arrival)
+	if a == nil {
+		return transport.Arrival{At: now}
+	}
+	atomicptr.Store(&r.times.arrival, nil)
+	return *a
+}
+
+// noteProposed follows the proposal of a metered batch to Raft.
+func (r *replica) noteProposed(t *batchTimes) {
+	t.proposed, t.wasBlocked = account.Now(), r.times.isBlocked
+	t.writeTime = r.host.log.Disk().WriteTime(t.proposed)
+	last, _ := r.log.LastIndex() // after an error no follower reports
+	r.times.isWriteDue, r.times.meteredUpTo = true, last+uint64(len(r.proposed))+1
+}
+
+var wantsReport = new(uint64(1))
+
+// askForReport marks a leader's append if it may have a metered batch.
+func (r *replica) askForReport(m *pb.Message) {
+	if r.applied.Load() >= r.times.meteredUpTo {
+		r.times.meteredUpTo = 0
+	} else if m.GetIndex() < r.times.meteredUpTo {
+		m.Vote = wantsReport
+	}
+}
+
+// noteMeteredAppend precedes a follower's step of a marked append.
+func (r *replica) noteMeteredAppend() {
+	if arrival := r.takeArrival(account.Now()); !r.times.isWriteDue {
+		r.times.isWriteDue, r.times.appended = true, arrival
+	}
+}
+
+// timeWrite prepares a write that has a metered batch.
+func (r *replica) timeWrite(w *logWrite, entries []*pb.Entry) {
+	r.times.isWriteDue = false
+	if len(entries) > 0 {
+		w.times = &writeTimes{
+			first: entries[0].GetIndex(), last: entries[len(entries)-1].GetIndex(),
+			arrival: r.times.appended, writeTimeBefore: r.host.log.Disk().WriteTime(account.Now()),
+		}
+	}
+}
+
+// noteWritten follows such a write.
+func (r *replica) noteWritten(w *logWrite) {
+	now := account.Now()
+	if w.ownBatches == 0 {
+		w.times.addReport(w.responses, now)
+		return
+	}
+	for _, b := range r.inflight {
+		if t := b.times; t != nil && w.times.first <= b.index && b.index <= w.times.last {
+			t.committed, t.via, t.sync = now, 0, w.times.writeTime-t.writeTime
+		}
+	}
+}
+
+// addReport adds a follower's times to its acknowledgements.
+func (t *writeTimes) addReport(responses []*pb.Message, now account.Instant) {
+	sync := t.writeTime - t.writeTimeBefore
+	backlog := t.arrival.Backlog(now - sync)
+	t.report = [...]uint64{uint64(sync.Microseconds()), uint64(backlog.Least.Microseconds()), uint64(backlog.Slack.Microseconds())}
+	for _, m := range responses {
+		if m.GetType() == pb.MsgAppResp && !m.GetReject() {
+			m.Commit, m.Vote, m.LogTerm = &t.report[0], &t.report[1], &t.report[2]
 		}
 	}
 }
 
 // noteAcknowledged follows a follower's acknowledgement of entries.
-func (r *replica) noteAcknowledged(m *pb.Message, from NodeID, arrival transport.Arrival) {
-	var now account.Instant
+func (r *replica) noteAcknowledged(m *pb.Message, from NodeID) {
+	if r.applied.Load() >= r.times.meteredUpTo {
+		r.times.meteredUpTo = 0
+	}
+	now, voters := account.Now(), r.config.state.GetVoters()
+	var here account.Backlog
+	if m.Vote != nil {
+		here = r.takeArrival(now).Backlog(now)
+	}
 	for _, b := range r.inflight {
-		t := &b.times
 		if b.index > m.GetIndex() || m.GetReject() {
 			return
 		}
-		voters := r.config.state.GetVoters()
-		if !t.isMetered || t.follower == from || int(t.acks) >= len(voters)/2 || !slices.Contains(voters, m.GetFrom()) {
+		t := b.times
+		if t == nil || t.follower == from || int(t.acks) >= len(voters)/2 || !slices.Contains(voters, m.GetFrom()) {
 			continue
-		}
-		if now == 0 {
-			now = account.Now()
 		}
 		t.acks++
 		t.committed, t.follower, t.via, t.sync = now, from, from, reported(m.GetCommit())
 		there := account.Backlog{Least: reported(m.GetVote()), Slack: reported(m.GetLogTerm())}
-		t.backlog[0], t.backlog[1] = r.host.peers.find(from).link.Divide(now-t.proposed-t.sync, arrival.Backlog(now), there)
+		t.backlog[0], t.backlog[1] = r.host.peers.find(from).link.Divide(now-t.proposed-t.sync, here, there)
 	}
 }
 
 // reported converts the microseconds in an acknowledgement.
 func reported(micros uint64) time.Duration {
 	return time.Duration(min(micros, 1<<40)) * time.Microsecond
-}
-
-// minReported is the time below which a follower saves the bytes of a report.
-const minReported = 20 * time.Microsecond
-
-// reportWrite adds a follower's times to its acknowledgements.
-func (w *logWrite) reportWrite() {
-	sync := w.writeTime - w.writeTimeBefore
-	backlog := w.arrival.Backlog(account.Now() - sync)
-	if sync+backlog.Least < minReported {
-		return
-	}
-	w.report = [...]uint64{uint64(sync.Microseconds()), uint64(backlog.Least.Microseconds()), uint64(backlog.Slack.Microseconds())}
-	for _, m := range w.responses {
-		if m.GetType() == pb.MsgAppResp && !m.GetReject() {
-			m.Commit, m.Vote, m.LogTerm = &w.report[0], &w.report[1], &w.report[2]
-		}
-	}
 }
 
 // endWait ends the wait of a command whose batch is applied.

@@ -38,7 +38,9 @@ func (r *replica) proposeNext() bool {
 	}
 	r.resumeTicking()
 	r.idleTicks = 0
-	r.noteProposed(b)
+	if b.times != nil {
+		r.noteProposed(b.times)
+	}
 	if err := r.rn.Propose(b.seal()); err != nil {
 		r.finishBatch(b, rejected(r.group, fmt.Errorf("raft: %w", err)))
 		return true

@@ -10,11 +10,6 @@ import (
 // Receive processes the node heartbeats among msgs, and posts Raft and control messages to the workers of their groups. It
 // drops Raft messages for unknown replicas, and messages for a full inbox. It implements transport.Receiver.
 func (h *Host) Receive(from NodeID, msgs []transport.Message) {
-	h.ReceiveAt(from, msgs, transport.Arrival{})
-}
-
-// ReceiveAt is Receive for messages whose arrival is known. It implements transport.ArrivalReceiver.
-func (h *Host) ReceiveAt(from NodeID, msgs []transport.Message, arrival transport.Arrival) {
 	if h.dead.Load() {
 		return
 	}
@@ -33,7 +28,7 @@ func (h *Host) ReceiveAt(from NodeID, msgs []transport.Message, arrival transpor
 		}
 		if m.Kind == kindRaft {
 			if r != nil && !(isCutOff && claimsLeadership(m.Raft)) {
-				h.receiveRaft(from, r, m, arrival)
+				h.receiveRaft(from, r, m)
 			}
 			continue
 		}
@@ -78,7 +73,7 @@ var allowedFromWire = func() (ok [64]bool) {
 
 // receiveRaft validates a Raft message and posts it to the replica's worker. It drops the message
 // if the inbox is full.
-func (h *Host) receiveRaft(from NodeID, r *replica, m *transport.Message, arrival transport.Arrival) {
+func (h *Host) receiveRaft(from NodeID, r *replica, m *transport.Message) {
 	t := int(m.Raft.GetType())
 	if t < 0 || t >= len(allowedFromWire) || !allowedFromWire[t] || m.Raft.GetFrom() != uint64(m.From) || m.Raft.GetTo() != uint64(r.id) || !validRaftMessage(m.Raft, r.id) {
 		h.stats.refused.Add(1)
@@ -94,7 +89,7 @@ func (h *Host) receiveRaft(from NodeID, r *replica, m *transport.Message, arriva
 	case !r.hostWorker.admitControl(size):
 		return
 	}
-	if !r.worker.postMessage(input{kind: inputMessage, n: int(from), h: h, r: r, msg: m.Raft, arrival: arrival}) {
+	if !r.worker.postMessage(input{kind: inputMessage, n: int(from), h: h, r: r, msg: m.Raft}) {
 		r.hostWorker.inboxBytes.Add(-size)
 		h.stats.dropped.Add(1)
 	}

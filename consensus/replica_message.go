@@ -58,6 +58,9 @@ func (r *replica) send(m *pb.Message) {
 			return
 		}
 		r.dropDeferredCommit(m.GetTo())
+		if r.times.meteredUpTo != 0 {
+			r.askForReport(m)
+		}
 	case pb.MsgTimeoutNow:
 		r.endLease() // before another replica may campaign
 	}
@@ -97,8 +100,8 @@ func (r *replica) step(in *input) {
 		r.forgetUnsupportedLeader(r.now())
 	case pb.MsgApp, pb.MsgHeartbeat:
 		r.leaderSilentTicks = 0
-		if r.times.appended.At == 0 && len(m.GetEntries()) > 0 {
-			r.times.appended = in.arrival
+		if m.Vote != nil {
+			r.noteMeteredAppend()
 		}
 	case pb.MsgReadIndex:
 		if !r.acceptsForwardedRead() {
@@ -110,7 +113,9 @@ func (r *replica) step(in *input) {
 			return
 		}
 		r.noteAppendResponse(m)
-		r.noteAcknowledged(m, NodeID(in.n), in.arrival)
+		if r.times.meteredUpTo != 0 || m.Vote != nil {
+			r.noteAcknowledged(m, NodeID(in.n))
+		}
 	case pb.MsgTimeoutNow:
 		if r.replaying() {
 			return // it could not lead before the replay ends; the transfer fails

@@ -9,7 +9,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
-	"github.com/phantomdb/phantomdb/consensus/transport"
 )
 
 // An input is one item of a worker's inbox. kind determines which fields are set.
@@ -19,8 +18,6 @@ type input struct {
 	h    *Host    // always set
 	r    *replica // nil for inputs of the whole host
 	msg  any      // by kind; always a pointer, so that the interface allocates nothing
-
-	arrival transport.Arrival // of an inputMessage
 }
 
 type inputKind uint8

@@ -119,9 +119,6 @@ func (s *Session) ForwardPipeline(ctx context.Context, n int, statements iter.Se
 // forwardSteps forwards a batch if it can and should, and reports whether it has.
 func (f *forwarding) forwardSteps(ctx context.Context, all iter.Seq[workStep]) bool {
 	s := f.session
-	ctx, _ = s.observed.metered(ctx)
-	began := time.Now()
-	s.observed.startAccount(began) // unless the batch leaves, its first statement continues this interval
 	steps, target := f.locateSteps(ctx, all)
 	if target.Verdict != forward.Leave {
 		return false
@@ -134,16 +131,17 @@ func (f *forwarding) forwardSteps(ctx context.Context, all iter.Seq[workStep]) b
 	if s.engine.hints.IsPaused(target.Statement) {
 		return false
 	}
-	s.observed.activity.MarkActive(sent[0].SQL, s.settings.Now(), time.Now())
-	reply := f.sendWork(ctx, target, sent, nil, f.drawn)
+	reply, timing := f.sendBatch(ctx, target, sent)
+	if reply == nil || len(reply.Results) == 0 {
+		s.engine.statements.AddTime(nil, &timing)
+	}
 	if reply == nil {
 		return false
 	}
 	s.observed.transaction++
 	done := len(reply.Results)
 	b := &forwardedBatch{reply: reply, steps: len(steps), failsInBlock: steps[0].kind == stepBegins && done > 0 && done < len(steps)-1}
-	now := time.Now()
-	b.parts, f.batch = slices.Clone(s.observed.stopAccount(now.Sub(began), now, false)), b
+	b.timing, f.batch = timing, b
 	switch {
 	case reply.Err == nil:
 		s.observed.countTransactionEnd(nil, nil)
@@ -151,6 +149,24 @@ func (f *forwarding) forwardSteps(ctx context.Context, all iter.Seq[workStep]) b
 		s.observed.countTransactionEnd(nil, reply.Err)
 	}
 	return true
+}
+
+// sendBatch is sendWork for a batch, with its timing.
+func (f *forwarding) sendBatch(ctx context.Context, target forward.Target, steps []forward.Step) (*forward.Reply, monitor.Timing) {
+	s, o, began := f.session, &f.session.observed, time.Now()
+	o.activity.MarkActive(steps[0].SQL, s.settings.Now(), began)
+	ctx, _ = o.metered(ctx)
+	o.startAccount(began)
+	if s.engine.statements.IsBatchMetered() {
+		o.startMeter()
+	}
+	reply := f.sendWork(ctx, target, steps, nil, f.drawn)
+	now := time.Now()
+	timing := *o.stopAccount(now.Sub(began), now)
+	o.finishAccount(false)
+	timing.Parts = slices.Clone(timing.Parts)
+	s.engine.statements.NoteBatch(&timing)
+	return reply, timing
 }
 
 // text returns the text of a step without its constants. It is valid until scan is used again.
@@ -223,32 +239,43 @@ func (f *forwarding) dryRun(ctx context.Context, step *workStep, runsReads bool)
 type forwardedBatch struct {
 	reply       *forward.Reply
 	steps, next int
-	parts       account.Parts // of all steps
+	timing      monitor.Timing // of all steps
 	// failsInBlock is true if a statement between BEGIN and COMMIT has failed, so that the client expects a failed transaction block.
 	failsInBlock bool
 }
 
-// partsOf returns the share of a step that has succeeded in the time of the batch. The steps divide the locks by their waits for them, and
+// timingOf returns the share of a step that has succeeded in the time of the batch. The steps divide the locks by their waits for them, and
 // the work by the rest of their time. The last one has the commit, and the way to the leaseholder.
-func (b *forwardedBatch) partsOf(step int) (parts account.Parts) {
-	results := b.reply.Results
-	var allLocks, allWork time.Duration
+func (b *forwardedBatch) timingOf(step int) monitor.Timing {
+	results, t := b.reply.Results, b.timing
+	var all, allLocks, allWork time.Duration
 	for i := range results {
-		allLocks, allWork = allLocks+results[i].Cost.LockWait, allWork+max(results[i].Took-results[i].Cost.LockWait, 1)
+		r := &results[i]
+		all, allLocks, allWork = all+r.Took, allLocks+r.Cost.LockWait, allWork+max(r.Took-r.Cost.LockWait, 1)
 	}
-	own := &results[step]
-	for _, p := range b.parts {
+	own, isLast := &results[step], step == len(results)-1
+	t.Took = own.Took
+	if isLast {
+		t.Took += max(0, b.timing.Took-all)
+	} else {
+		t.Backlog = 0
+	}
+	if t.Parts == nil {
+		return t
+	}
+	t.Parts = account.Parts{}
+	for _, p := range b.timing.Parts {
 		switch {
 		case p.State == account.Locks && allLocks > 0:
 			p.Time = time.Duration(float64(p.Time) * float64(own.Cost.LockWait) / float64(allLocks))
 		case p.State == account.Running || p.State == account.StorageRead:
 			p.Time = time.Duration(float64(p.Time) * float64(max(own.Took-own.Cost.LockWait, 1)) / float64(allWork))
-		case step < len(results)-1:
+		case !isLast:
 			continue
 		}
-		parts = parts.Add(p.State, p.Node, p.Time)
+		t.Parts = t.Parts.Add(p.State, p.Node, p.Time)
 	}
-	return parts
+	return t
 }
 
 // replayStep returns the outcome of the next statement of a forwarded batch.
@@ -263,14 +290,13 @@ func (st *statement) replayStep(ctx context.Context) (*Result, error) {
 		done := &b.reply.Results[b.next]
 		b.next++
 		r := s.forwarding.deliverResult(done, st.preparedStmt)
-		s.observed.countCall(st, done.Took, done.Cost, b.partsOf(b.next-1), r, nil)
+		timing := b.timingOf(b.next - 1)
+		s.observed.account.entry = nil
+		s.observed.countCall(st, done.Took, done.Cost, &timing, r, nil)
 		return r, nil
 	}
 	if s.forwarding.batch = nil; err == nil {
 		err = s.fail(s.forwarding.deliverEnd(ctx, b.reply))
-	}
-	if len(b.reply.Results) == 0 {
-		s.engine.statements.AddTime(nil, b.parts)
 	}
 	s.observed.logIfSlow(st, &monitor.Call{SQL: st.sql}, err) // a replay must not commit the steps before it
 	s.endStatement(ctx)

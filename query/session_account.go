@@ -11,8 +11,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/monitor"
 )
 
-// The account of a statement begins when the request with it has arrived, or else when it begins to run. It ends with the statement. The
-// commit of an implicit transaction block and the transfer of many rows come later, and are added to the statement before them.
+// The account of a statement has its time, and the wait of its request in the socket. The commit of an implicit transaction block and the
+// transfer of many rows come later, and are added to the statement before them. Package monitor chooses the calls whose waits are metered.
 
 // A sessionMeter measures the cost and the time of a session's statements. A connection passes the same context for all of them, and so
 // needs one.
@@ -23,19 +23,19 @@ type sessionMeter struct {
 	parent, ctx context.Context //nolint:containedctx // ctx is parent with the meters
 }
 
-// A sessionAccount is the state of the interval that a session's account.Meter measures.
+// A sessionAccount is a session's state for the account.
 type sessionAccount struct {
-	// since is its start, zero if none is open. Before that, the request has waited in the socket for backlog.
-	since   time.Time
-	backlog time.Duration
-	lead    time.Duration // from since to the start of the statement
-	isTail  bool          // it belongs to the last statement
-
-	isServed  bool      // the caller reports its requests
-	lastEnd   time.Time // of the last interval
-	last      *monitor.StatementCount
-	hasRest   bool // the last statement has left rows to transfer
+	entry     *monitor.StatementCount // of the running statement, or else the last one; may be nil
+	timing    monitor.Timing          // of that
+	omitted   time.Duration           // of its time
 	partsRoom account.Parts
+	isMetered bool // the meter runs
+	isTail    bool // it does so for the transfer of the last statement's rows, since timing.End
+
+	arrival *int64    // see NoteArrivals; nil if no server reports its requests
+	counted int64     // the last arrival whose backlog is in the account
+	parsed  time.Time // when the first Parse since the last statement began, if it is in a request with a backlog
+	lastEnd int64     // of the last statement, like arrival
 }
 
 // metered returns the context in which the next statement is measured, and the meter of its cost.
@@ -49,108 +49,163 @@ func (o *observedSession) metered(ctx context.Context) (context.Context, *cluste
 	}
 	if m == nil || !reflect.TypeOf(ctx).Comparable() || m.parent != ctx {
 		m = &sessionMeter{parent: ctx, outer: account.Of(ctx), time: account.NewMeter(ctx, uint64(o.session.engine.runner.Node.ID()))}
-		m.ctx, o.meter = m.Attach(m.time.Context()), m
+		m.ctx, o.meter = m.Attach(ctx), m
 	}
 	return m.ctx, &m.Meter
 }
 
-// Metered returns ctx with the session's account.Meter. A server passes the result to all methods, so that their waits are in the account.
+// Metered returns ctx with the session's meters. A server passes the result to all methods, so that their waits are in the account.
 func (s *Session) Metered(ctx context.Context) context.Context {
 	ctx, _ = s.observed.metered(ctx)
 	return ctx
 }
 
-// BeginRequest tells the session that a server has read messages of the client, which had arrived at some time. The server calls EndRequest
-// when it has answered them.
-func (s *Session) BeginRequest(arrived, read time.Time) {
-	a := &s.observed.account
-	if arrived.Before(a.lastEnd) { // the client has sent ahead, and the session was busy
-		arrived = a.lastEnd
-	}
-	a.since, a.backlog, a.isServed, a.isTail = read, read.Sub(arrived), true, a.hasRest
-	if m := s.observed.meter; m != nil {
-		m.time.Start()
+// NoteArrivals tells the session that a server reads its requests. After each read that server sets *unixNanos to when the data has
+// arrived, if it knows that, and before each it calls EndRequest.
+func (s *Session) NoteArrivals(unixNanos *int64) { s.observed.account.arrival = unixNanos }
+
+// EndRequest tells the session that its results are sent.
+func (s *Session) EndRequest() {
+	if s.observed.account.isTail {
+		s.observed.endTail()
 	}
 }
 
-// EndRequest ends what BeginRequest has begun.
-func (s *Session) EndRequest() {
-	if o := &s.observed; o.account.isTail {
-		o.endTail(time.Now())
+// isOutermost reports whether the running statement has an account of its own.
+func (o *observedSession) isOutermost(depth int) bool {
+	return o.depth == depth && o.session.guest == nil
+}
+
+// noteParse precedes the preparation of a statement, which is work and no wait in the socket.
+func (a *sessionAccount) noteParse() {
+	if a.arrival != nil && *a.arrival != a.counted && a.parsed.UnixNano() < *a.arrival {
+		a.parsed = time.Now()
 	}
+}
+
+// takeBacklog returns how long the request has waited in the socket before work that begins now, unless earlier work has counted that.
+func (a *sessionAccount) takeBacklog(now time.Time) time.Duration {
+	if a.arrival == nil || *a.arrival == a.counted {
+		return 0
+	}
+	a.counted = *a.arrival
+	if a.parsed.UnixNano() >= a.counted {
+		now = a.parsed
+	}
+	// A client that sends ahead waits for the session, and not for a CPU.
+	return time.Duration(max(0, now.UnixNano()-max(a.counted, a.lastEnd)))
 }
 
 // startAccount precedes work for the client that begins now. metered must have been called.
 func (o *observedSession) startAccount(now time.Time) {
-	a := &o.account
-	if o.depth > 0 || o.session.guest != nil {
+	if !o.isOutermost(0) {
 		return
 	}
-	if a.isTail && a.since != a.lastEnd { // the request has a new statement, and not more of the last one
-		a.isTail = false
-	} else if a.isTail {
-		o.endTail(now)
-	}
-	if m := o.meter.time; !m.FollowsCalls() && o.session.engine.runner.SupportsFormat(meta.FormatAccounts) {
-		m.FollowCalls()
-	}
-	if a.since.IsZero() {
-		a.since, a.lead = now, 0
-		o.meter.time.Start()
-	} else {
-		a.lead = now.Sub(a.since)
+	o.session.EndRequest()
+	a := &o.account
+	a.timing.Backlog, a.omitted = a.timing.Backlog+a.takeBacklog(now), 0
+}
+
+// startStatement is startAccount for a statement, whose entry is not known yet.
+func (o *observedSession) startStatement(now time.Time) {
+	o.startAccount(now)
+	if o.isOutermost(0) {
+		o.account.entry = nil
 	}
 }
 
-// stopAccount returns the parts of work that has ended now, and took some time since startAccount. They are valid until the next call.
-// hasRest says that rows are yet to be transferred.
-func (o *observedSession) stopAccount(took time.Duration, now time.Time, hasRest bool) account.Parts {
-	a, m := &o.account, o.meter
-	if o.depth > 0 || o.session.guest != nil {
+// chooseMetering finds the entry of a client's statement that is scanned, and meters the statement if it is a sample.
+func (o *observedSession) chooseMetering(st *statement) {
+	if s, a := o.session, &o.account; st.kind == byClient && o.isOutermost(1) {
+		a.entry, o.key = s.engine.statements.Find(s.identity.Login, s.Client.Database, st.scan, o.key)
+		if a.entry.IsMetered() || o.meter.outer != nil {
+			o.startMeter()
+		}
+	}
+}
+
+// startMeter meters the rest of the running work.
+func (o *observedSession) startMeter() {
+	m := o.meter
+	if o.account.isMetered || m == nil || o.session.guest != nil {
+		return
+	}
+	if o.session.engine.runner.SupportsFormat(meta.FormatAccounts) {
+		m.time.FollowCalls()
+	}
+	if o.account.partsRoom == nil { // parts are not nil even for work that takes no time
+		o.account.partsRoom = make(account.Parts, 0, 4)
+	}
+	o.account.isMetered = true
+	m.time.Start()
+	m.SetAccount(m.time)
+}
+
+// stopAccount returns the timing of work that has ended now, nil inside other work. It is valid until the next call.
+func (o *observedSession) stopAccount(took time.Duration, now time.Time) *monitor.Timing {
+	if !o.isOutermost(0) {
 		return nil
 	}
-	parts := m.time.Stop(a.lead+took, a.partsRoom[:0])
-	if a.backlog > 0 {
-		parts = parts.Add(account.CPUWait, m.time.Node(), a.backlog)
+	a, m := &o.account, o.meter
+	t := &a.timing
+	t.Parts, t.Took, t.Node, t.End = nil, took-a.omitted, m.time.Node(), account.InstantOf(now)
+	if a.arrival != nil {
+		a.lastEnd = now.UnixNano()
 	}
-	if m.outer != nil {
-		m.outer.AddParts(parts)
+	if a.isMetered {
+		a.isMetered = false
+		m.SetAccount(nil)
+		a.partsRoom = m.time.Stop(t.Took, a.partsRoom[:0])
+		t.Parts = a.partsRoom
+		m.outer.AddParts(t.Parts)
 	}
-	a.partsRoom, a.since, a.backlog, a.lastEnd = parts, time.Time{}, 0, now
-	a.hasRest = hasRest && a.isServed // other callers may do anything before they ask for the rows
-	if a.isTail = a.hasRest; a.isTail {
-		a.since = now
-		m.time.Start()
+	return t
+}
+
+// finishAccount follows the use of stopAccount's result. hasRest says that rows are yet to be transferred, which is then metered.
+func (o *observedSession) finishAccount(hasRest bool) {
+	a := &o.account
+	a.timing.Backlog, a.timing.LockWait = 0, 0
+	if hasRest && a.arrival != nil { // other callers may do anything before they ask for the rows
+		a.isTail = true
+		o.startMeter()
 	}
-	return parts
 }
 
 // takesTimeToTransfer reports whether a result, which may be nil, has so many rows that their transfer belongs in the account.
 func (r *Result) takesTimeToTransfer() bool {
-	const manyRows = 16
+	const manyRows = 256
 	return r != nil && (r.More != nil || r.Copy != nil || len(r.Rows) > manyRows)
 }
 
 // omitFromAccount takes the time since an instant out of the running statement's account.
-func (o *observedSession) omitFromAccount(since time.Time) { o.account.lead -= time.Since(since) }
+func (o *observedSession) omitFromAccount(since time.Time) { o.account.omitted += time.Since(since) }
 
-// endTail adds the open interval to the last statement.
-func (o *observedSession) endTail(now time.Time) {
-	a := &o.account
-	hasRest := a.hasRest
-	a.lead = 0
-	o.session.engine.statements.AddTime(a.last, o.stopAccount(now.Sub(a.since), now, false))
-	a.hasRest = hasRest // a portal may have more
+// endTail adds the transfer of the last statement's rows to its account.
+func (o *observedSession) endTail() {
+	a, now := &o.account, time.Now()
+	a.isTail, a.omitted = false, 0
+	o.session.engine.statements.AddTime(a.entry, o.stopAccount(account.InstantOf(now)-a.timing.End, now))
+	o.finishAccount(false)
 }
 
-// accountForLast runs a step that completes the last statement, and adds its time to that.
+// accountForLast runs a step that completes the last statement, and adds its time to that. It is metered if that statement was.
 func (o *observedSession) accountForLast(ctx context.Context, step func(context.Context)) {
+	if !o.isOutermost(0) {
+		step(ctx)
+		return
+	}
 	ctx, _ = o.metered(ctx)
-	began, hasRest := time.Now(), o.account.hasRest
+	a, began := &o.account, time.Now()
+	wasMetered, hasRest := a.timing.Parts != nil, a.isTail
 	o.startAccount(began)
+	if wasMetered || hasRest {
+		o.startMeter()
+	}
 	step(ctx)
 	now := time.Now()
-	o.session.engine.statements.AddTime(o.account.last, o.stopAccount(now.Sub(began), now, hasRest))
+	o.session.engine.statements.AddTime(a.entry, o.stopAccount(now.Sub(began), now))
+	o.finishAccount(hasRest)
 }
 
 // A StatementTime is where the calls of a statement on one node have spent their time.

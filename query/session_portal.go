@@ -41,6 +41,12 @@ func (r *Result) Compute(ctx context.Context, n int) (err error) {
 	if s.block.isFailed() {
 		return errBlockFailed()
 	}
+	s.observed.accountForLast(ctx, func(ctx context.Context) { err = r.compute(ctx, rest, n) })
+	return err
+}
+
+func (r *Result) compute(ctx context.Context, rest *cursor.Rows, n int) (err error) {
+	s := r.session
 	ctx, cancel := s.withTimeouts(ctx)
 	defer cancel()
 	defer func() {

@@ -63,6 +63,7 @@ func (s *Session) Prepare(ctx context.Context, sql string, declared []value.Kind
 // PrepareTypes is like Prepare, but takes whole types, such as varchar or an array of integers. A type that has only an OID is the
 // user-defined type with that OID. An error fails the transaction block.
 func (s *Session) PrepareTypes(ctx context.Context, sql string, declared []value.Type) (*Prepared, error) {
+	s.observed.account.noteParse()
 	ctx, cancel := s.withTimeouts(ctx)
 	defer cancel()
 	p := &Prepared{sql: sql}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
@@ -64,11 +63,15 @@ func (o *observedSession) countStatement(st *statement, began time.Time, cost cl
 		o.countTransactionEnd(r, err)
 	}
 	took := now.Sub(began)
-	o.countCall(st, took, cost, o.stopAccount(took, now, r.takesTimeToTransfer()), r, err)
+	t := o.stopAccount(took, now)
+	o.countCall(st, took, cost, t, r, err)
+	if t != nil {
+		o.finishAccount(r.takesTimeToTransfer())
+	}
 }
 
 // countCall counts a statement, and logs it if it is slow. The origin counts those of forwarded work, like its transaction.
-func (o *observedSession) countCall(st *statement, took time.Duration, cost cluster.Cost, parts account.Parts, r *Result, err error) {
+func (o *observedSession) countCall(st *statement, took time.Duration, cost cluster.Cost, t *monitor.Timing, r *Result, err error) {
 	s := o.session
 	if s.guest != nil {
 		return
@@ -77,10 +80,15 @@ func (o *observedSession) countCall(st *statement, took time.Duration, cost clus
 	if r != nil {
 		rows = max(len(r.Rows), r.Changed)
 	}
-	call := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Took: took, Rows: rows, Cost: cost, Parts: parts, HasFailed: err != nil}
+	call := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Took: took, Rows: rows, Cost: cost, Timing: t, HasFailed: err != nil}
 	o.logIfSlow(st, &call, err)
 	s.db.counters.AddReturned(rows)
-	o.account.last, o.key = s.engine.statements.Count(&call, o.key)
+	if t == nil {
+		_, o.key = s.engine.statements.Count(&call, nil, o.key)
+		return
+	}
+	t.LockWait = cost.LockWait
+	o.account.entry, o.key = s.engine.statements.Count(&call, o.account.entry, o.key)
 }
 
 // countTransactionEnd counts a commit or a rollback, by the outcome of the statement that has ended a transaction.

@@ -60,7 +60,7 @@ func (st *statement) runForClient(ctx context.Context) (*Result, error) {
 		return nil, s.fail(err)
 	}
 	began, before := time.Now(), meter.Cost()
-	s.observed.startAccount(began)
+	s.observed.startStatement(began)
 	s.observed.activity.MarkActive(st.sql, s.settings.Now(), began)
 	s.calls.cache = nil // a COPY leaves one
 	r, err := st.runObserved(s.locks.WithLease(ctx), began)
@@ -145,6 +145,7 @@ func (st *statement) run(ctx context.Context) (r *Result, err error) {
 	s.running.discardResult()
 	s.running.setsConfig = false
 	if p := st.preparedStmt; p != nil && p.control != nil {
+		s.observed.chooseMetering(st)
 		return st.runTransactionControl(ctx, p.control)
 	}
 	var tree exec.Hold
@@ -156,6 +157,7 @@ func (st *statement) run(ctx context.Context) (r *Result, err error) {
 		if err := st.scanText(); err != nil {
 			return nil, s.fail(err)
 		}
+		s.observed.chooseMetering(st)
 		if st.findInCache() {
 			return st.runInTransaction(ctx)
 		}

@@ -146,6 +146,7 @@ func (x *explanation) begin(ctx context.Context, s *Session) (end func()) {
 		x.nested = nestedPlans{role: s.identity.ContextRole(), isSuperuser: s.requireSuperuser(ctx, "see all plans") == nil}
 		s.nestedPlans = &x.nested
 	}
+	s.observed.startMeter()
 	began, before, parts := time.Now(), meter.Cost(), account.Of(ctx).Measure()
 	return func() {
 		x.run, x.isRunning = explainedRun{parts(), time.Since(began), meter.Cost().Minus(before)}, false

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/consensus/folder"
 	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
@@ -41,7 +42,7 @@ type Disk struct {
 	flushStep atomic.Uint64 // progress of flushes, odd during one; changed by the holder of flushLock
 	// writeClock is twice the result of WriteTime. During a write it is odd, and lacks the present instant.
 	writeClock atomic.Int64
-	isTimed    atomic.Bool // WriteTime has been called
+	busyUntil  account.Instant // the end of the last sync; guarded by flushLock
 	spareNum   atomic.Uint32
 	stats      counters
 	failure    atomicptr.Pointer[failure]

@@ -66,7 +66,7 @@ func (d *Disk) flush(force bool) {
 
 	err := d.Err()
 	if err == nil {
-		err = d.writeBufferTimed(b.writes, b.sync || force)
+		err = d.writeBuffer(b.writes, b.sync || force)
 		if err != nil {
 			err = d.fail(err)
 		}
@@ -130,29 +130,19 @@ func (d *Disk) recycleBuffer(b buffer) {
 	d.mu.Unlock()
 }
 
-// writeBufferTimed is writeBuffer, and counts for WriteTime if it syncs.
-func (d *Disk) writeBufferTimed(writes []segmentWrite, sync bool) error {
-	if !sync || !d.isTimed.Load() {
-		return d.writeBuffer(writes, sync)
-	}
-	d.writeClock.Add(-int64(account.Now())<<1 + 1)
-	defer func() { d.writeClock.Add(int64(account.Now())<<1 - 1) }()
-	return d.writeBuffer(writes, sync)
-}
-
 // WriteTime returns for how long the Disk has been writing and syncing at an instant that has just passed. The difference of two results
-// is the part of a wait that the device explains. The time counts from the first call.
+// is the part of a wait that the device explains.
 func (d *Disk) WriteTime(now account.Instant) time.Duration {
-	if !d.isTimed.Load() {
-		d.isTimed.Store(true)
-	}
 	clock := d.writeClock.Load()
 	return time.Duration(clock>>1) + time.Duration(clock&1)*now
 }
 
 // writeBuffer writes the buffer to its segments, and syncs them if sync is set.
 func (d *Disk) writeBuffer(writes []segmentWrite, sync bool) error {
-	bytes, start := 0, time.Now()
+	bytes, start := 0, account.Now()
+	d.writeClock.Add(-int64(start)<<1 + 1)
+	d.busyUntil = start
+	defer func() { d.writeClock.Add(int64(d.busyUntil)<<1 - 1) }()
 	synced := d.stats.syncs.Load()
 	for i := range writes {
 		w := &writes[i]
@@ -187,15 +177,16 @@ func (d *Disk) writeBuffer(writes []segmentWrite, sync bool) error {
 }
 
 // simulateDelay sleeps for the rest of the simulated latency of a write that started at start.
-func (d *Disk) simulateDelay(bytes int, synced bool, start time.Time) {
+func (d *Disk) simulateDelay(bytes int, synced bool, start account.Instant) {
 	if d.opts.Delay == nil {
 		return
 	}
-	wait := d.opts.Delay(bytes, synced) - time.Since(start)
+	wait := d.opts.Delay(bytes, synced) - (account.Now() - start)
 	if wait <= 0 {
 		return
 	}
 	time.Sleep(wait)
+	d.busyUntil = account.Now()
 	if synced {
 		d.stats.syncNanos.Add(int64(wait))
 	}
@@ -238,11 +229,12 @@ func (d *Disk) sync() error {
 	if !d.unsynced {
 		return nil
 	}
-	start := time.Now()
+	start := account.Now()
 	if err := d.currentSegment.file.SyncData(); err != nil {
 		return fmt.Errorf("raftlog: sync segment %d: %w", d.currentSegment.num, err)
 	}
-	d.stats.syncNanos.Add(int64(time.Since(start)))
+	d.busyUntil = account.Now()
+	d.stats.syncNanos.Add(int64(d.busyUntil - start))
 	d.stats.syncs.Add(1)
 	d.unsynced = false
 	d.mu.Lock()

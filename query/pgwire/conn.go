@@ -110,11 +110,10 @@ func (n countingConn) read(b []byte) (int, error) {
 		defer account.Begin(c.metered).End(account.Client)
 		return n.Conn.Read(b)
 	}
-	got, err := n.Conn.Read(b)
-	if got > 0 && c.session != nil {
-		c.session.BeginRequest(lastRead(c.net))
+	if c.session != nil {
+		c.session.EndRequest()
 	}
-	return got, err
+	return n.Conn.Read(b)
 }
 
 // largeWriteBytes is the size from which a write is timed. A smaller one fits into the socket's buffer, unless a large one has filled that.
@@ -309,7 +308,6 @@ func (c *conn) readyForQuery() error {
 	if err := c.out.flush(); err != nil {
 		return err
 	}
-	c.session.EndRequest()
 	if c.readTimeout = c.idleTimeout; state != query.Idle {
 		c.readTimeout = c.idleInTxnTimeout
 	} else if c.s.draining.Load() {
@@ -363,6 +361,7 @@ func (c *conn) beginStatement() context.Context {
 	}
 	if c.metered == nil {
 		c.metered = c.session.Metered(c.ctx)
+		c.session.NoteArrivals(arrivalOf(c.net))
 	}
 	return c.metered
 }

@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"syscall"
-	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -28,6 +27,8 @@ type socket struct {
 	// a connection that was reset together with its last data gives no further event, but fails that write.
 	drained, answered bool
 	nonblocking       bool // see SetNonblock
+
+	arrived int64 // when the data of the last read has arrived, in nanoseconds since 1970
 
 	suspend func(wait bool) bool // returns to serve
 	waitErr error                // of the last suspension
@@ -129,23 +130,22 @@ func (s *socket) receive(b []byte) (int, syscall.Errno) {
 	s.control.first.Level, s.control.left = 0, 1
 	n, _, errno := unix.RawSyscall(unix.SYS_RECVMSG, s.fd, uintptr(unsafe.Pointer(&s.header)), 0)
 	s.vector.Base = nil
-	if c := &s.control; c.first.Level != unix.SOL_SOCKET {
-		if c.first.Level == unix.IPPROTO_TCP {
-			c.left = *(*int32)(unsafe.Pointer(&c.arrived))
-		}
-		c.arrived = unix.Timespec{}
+	switch c := &s.control; c.first.Level {
+	case unix.SOL_SOCKET:
+		s.arrived = c.arrived.Nano()
+	case unix.IPPROTO_TCP:
+		c.left = *(*int32)(unsafe.Pointer(&c.arrived))
 	}
 	s.drained, s.answered = errno == 0 && n > 0 && s.control.left == 0, false
 	return int(n), errno
 }
 
-// lastRead returns when the data of a read that has just returned has arrived, and the present time.
-func lastRead(n net.Conn) (arrived, now time.Time) {
-	now = time.Now()
-	if s, ok := n.(*socket); ok && s.control.arrived.Sec != 0 {
-		return now.Add(min(0, time.Duration(s.control.arrived.Nano()-now.UnixNano()))), now
+// arrivalOf returns where a connection notes when the data of its last read has arrived.
+func arrivalOf(n net.Conn) *int64 {
+	if s, ok := n.(*socket); ok {
+		return &s.arrived
 	}
-	return now, now
+	return new(int64)
 }
 
 // Write writes what fits into the socket's buffer at once, and waits for the rest as package net does.

@@ -4,16 +4,12 @@ package pgwire
 
 import (
 	"net"
-	"time"
 )
 
 // withSocket returns n: only Linux tells a reader that nothing is left.
 func withSocket(n net.Conn) net.Conn { return n }
 
-// lastRead returns the present time twice: only Linux tells when data has arrived.
-func lastRead(net.Conn) (arrived, now time.Time) {
-	now = time.Now()
-	return now, now
-}
+// arrivalOf returns a time that stays 0: only Linux tells when data has arrived.
+func arrivalOf(net.Conn) *int64 { return new(int64) }
 
 func serve(c *conn) { c.run() }

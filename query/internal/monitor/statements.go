@@ -12,7 +12,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/internal/sorting"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -35,6 +34,8 @@ type Statements struct {
 	evicted int
 	// unlisted has the time of the statements that have no entry, or no longer.
 	unlisted StatementCount
+	// batches chooses the forwarded batches that are metered.
+	batches StatementCount
 }
 
 // A statementID identifies a statement on all nodes.
@@ -53,10 +54,11 @@ type statementReport struct {
 
 // A StatementCount counts the calls of a statement.
 type StatementCount struct {
-	mu sync.Mutex // guards callSums, runs and parts
+	mu sync.Mutex // guards callSums and the fields after it
 	statementReport
-	runs  int64 // the calls in parts, which include those that have failed
-	parts account.Parts
+	runs      int64 // the calls in account, which include those that have failed
+	account   sampledAccount
+	isRemoved bool
 }
 
 // callSums describe some calls.
@@ -91,43 +93,60 @@ type Call struct {
 	Took     time.Duration
 	Rows     int
 	Cost     cluster.Cost
-	Parts    account.Parts
+	// Timing is for the account. It is nil for a statement inside another.
+	Timing *Timing
 	// HasFailed keeps the call out of pg_stat_statements, but not out of the account.
 	HasFailed bool
 }
 
-// Count adds a call to its statement, and returns the entry of that. There is none if the query string is empty, cannot be scanned or exceeds
-// maxStatementText. key is a buffer for the key, which is returned.
-func (c *Statements) Count(call *Call, key []byte) (*StatementCount, []byte) {
+// Find returns the entry of a statement that is scanned, nil if it has none. key is a buffer for the key, which is returned.
+func (c *Statements) Find(login uint32, database string, scan *parse.Scanner, key []byte) (*StatementCount, []byte) {
+	key = strconv.AppendUint(key[:0], uint64(login), 36)
+	key = append(append(append(key, 0), database...), 0)
+	if text := scan.Text(); len(text) <= maxStatementText {
+		key = append(key, text...)
+	}
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.byKey[string(key)], key
+}
+
+// Count adds a call to its statement, and returns the entry of that. entry is an earlier result of Find, or nil. There is no entry if the
+// query string is empty, cannot be scanned or exceeds maxStatementText.
+func (c *Statements) Count(call *Call, entry *StatementCount, key []byte) (*StatementCount, []byte) {
+	if entry != nil && entry.count(call) {
+		return entry, key
+	}
 	// Other statements may have run for this one, or it has ended before its scan.
 	isScanned := call.Scan.Scanned(call.SQL) || (!call.HasFailed && call.Scan.Scan(call.SQL) == nil)
-	text := call.Scan.Text()
-	if !isScanned || len(text) == 0 || len(text) > maxStatementText {
-		c.AddTime(nil, call.Parts)
-		return nil, key
+	if text := call.Scan.Text(); isScanned && len(text) > 0 && len(text) <= maxStatementText {
+		entry, key = c.Find(call.Login, call.Database, call.Scan, key)
+		if entry == nil && (!call.HasFailed || call.Took >= minListedFailure) {
+			entry = c.countersFor(call, string(key))
+		}
+		if entry != nil && entry.count(call) {
+			return entry, key
+		}
 	}
-	key = strconv.AppendUint(key[:0], uint64(call.Login), 36)
-	key = append(append(append(key, 0), call.Database...), 0)
-	key = append(key, text...)
-	c.mu.RLock()
-	entry := c.byKey[string(key)]
-	c.mu.RUnlock()
-	if entry == nil && call.HasFailed && call.Parts.Total() < minListedFailure {
-		c.AddTime(nil, call.Parts)
-		return nil, key
-	} else if entry == nil {
-		entry = c.countersFor(call, string(key))
+	c.AddTime(nil, call.Timing)
+	return nil, key
+}
+
+// count adds a call, unless the entry has been removed.
+func (o *StatementCount) count(call *Call) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.isRemoved {
+		return false
 	}
-	entry.mu.Lock()
-	defer entry.mu.Unlock()
-	if call.Parts != nil {
-		entry.parts = entry.parts.AddAll(call.Parts)
-		entry.runs++
+	if call.Timing != nil {
+		o.account.add(call.Timing)
+		o.runs++
 	}
 	if !call.HasFailed {
-		entry.merge(&callSums{Calls: 1, Rows: int64(call.Rows), Total: call.Took, Min: call.Took, Max: call.Took, Cost: call.Cost})
+		o.merge(&callSums{Calls: 1, Rows: int64(call.Rows), Total: call.Took, Min: call.Took, Max: call.Took, Cost: call.Cost})
 	}
-	return entry, key
+	return true
 }
 
 // minListedFailure is the time from which a statement that has only failed gets an entry. So a lock timeout has one, and a typing error,

@@ -24,23 +24,46 @@ type StatementTime struct {
 	Parts    account.Parts
 }
 
-// AddTime adds to the account of a statement, which may be nil.
-func (c *Statements) AddTime(entry *StatementCount, parts account.Parts) {
-	if len(parts) > 0 {
-		entry = cmp.Or(entry, &c.unlisted)
-		entry.mu.Lock()
-		defer entry.mu.Unlock()
-		entry.parts = entry.parts.AddAll(parts)
+// IsMetered reports whether the next call of a statement is metered. A statement without an entry is.
+func (o *StatementCount) IsMetered() bool { return o == nil || o.account.Take() }
+
+// IsBatchMetered reports whether the next forwarded batch is metered.
+func (c *Statements) IsBatchMetered() bool { return c.batches.IsMetered() }
+
+// NoteBatch follows a batch that has asked IsBatchMetered. Its statements get its time.
+func (c *Statements) NoteBatch(t *Timing) { c.batches.addTime(t) }
+
+// AddTime adds work that completes a call to the account of its statement. Both arguments may be nil.
+func (c *Statements) AddTime(entry *StatementCount, t *Timing) {
+	if t != nil && (entry == nil || !entry.addTime(t)) {
+		c.unlisted.addTime(t)
 	}
 }
 
+func (o *StatementCount) addTime(t *Timing) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.isRemoved {
+		o.account.add(t)
+	}
+	return !o.isRemoved
+}
+
 // unlist keeps the time of an entry that is removed, so that the node's account never falls. The caller holds mu.
-func (c *Statements) unlist(entry *StatementCount) { c.AddTime(nil, entry.time().Parts) }
+func (c *Statements) unlist(entry *StatementCount) {
+	entry.mu.Lock()
+	entry.isRemoved = true
+	entry.mu.Unlock()
+	parts := entry.time().Parts
+	c.unlisted.mu.Lock()
+	defer c.unlisted.mu.Unlock()
+	c.unlisted.account.parts = c.unlisted.account.parts.AddAll(parts)
+}
 
 func (o *StatementCount) time() StatementTime {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return StatementTime{o.Login, o.Database, o.ID, o.Shown, o.runs, slices.Clone(o.parts)}
+	return StatementTime{o.Login, o.Database, o.ID, o.Shown, o.runs, slices.Clone(o.account.settle())}
 }
 
 // Account returns the time of all statements since the start of the node.
@@ -50,7 +73,7 @@ func (c *Statements) Account() account.Parts {
 	sum := c.unlisted.time().Parts
 	for _, entry := range c.byKey {
 		entry.mu.Lock()
-		sum = sum.AddAll(entry.parts)
+		sum = sum.AddAll(entry.account.settle())
 		entry.mu.Unlock()
 	}
 	return sum
