@@ -91,8 +91,8 @@ func (e *Engine) KeepLease() { e.first.ExtendLease(time.Hour) }
 // KeepLease is that of an engine for the session's database, and reports false if there is no lease of it.
 func (s *Session) KeepLease() bool { return s.db.ExtendLease(time.Hour) }
 
-// Schemas returns the two cached schemas: the latest one, and the past one that a stale read has used.
-func (e *Engine) Schemas() (latest, past *catalog.Schema) {
+// CachedSchemas returns the two cached schemas: the latest one, and the past one that a stale read has used.
+func (e *Engine) CachedSchemas() (latest, past *catalog.Schema) {
 	return e.first.LastSchema(), e.first.PastSchema()
 }
 

@@ -112,7 +112,7 @@ func TestOldCatalogVersionsAreFreed(t *testing.T) {
 				_, err := s.Run(t.Context(), fmt.Sprintf(sql, i), args...)
 				require.NoError(t, err)
 			}
-			latest, _ := e.Schemas()
+			latest, _ := e.CachedSchemas()
 			versions = append(versions, weak.Make(latest))
 		}
 		for range 3 { // pools take two

@@ -68,7 +68,7 @@ func TestSystemLookupsMatchScans(t *testing.T) {
 		createLinkedObjects(t, s)
 		names := catalogRows(t, s, "select table_schema, table_name from information_schema.tables")
 		play(t, s, []step{{"drop index some_names", nil}, {"select from pg_am", nil}}) // a version without cached rows
-		indexed, _ := e.Schemas()
+		indexed, _ := e.CachedSchemas()
 		plain, err := e.WholeSchema(t.Context()) // which has no index
 		require.NoError(t, err)
 		for _, name := range names {

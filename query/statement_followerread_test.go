@@ -93,15 +93,15 @@ func TestStaleSchemas(t *testing.T) {
 		play(t, old, []step{{"set read_staleness = '500ms'", nil}})
 		eventually(t, old, "select count(*) from seen", "0")
 		play(t, s, []step{{"alter table t add column c int", nil}, {"select * from t", nil}})
-		latest, _ := e.Schemas()
+		latest, _ := e.CachedSchemas()
 		for range 2 { // the second one finds what the first has left
 			require.Len(t, run(t, old, "select * from t").Columns, 1)
 		}
-		now, past := e.Schemas()
+		now, past := e.CachedSchemas()
 		require.Same(t, latest, now)
 		require.NotNil(t, past)
 		run(t, old, "select * from t")
-		_, same := e.Schemas()
+		_, same := e.CachedSchemas()
 		require.Same(t, past, same)
 	})
 }

@@ -117,7 +117,7 @@ func TestPageAgreesWithWholeResult(t *testing.T) {
 // splitPosts splits the ordered table posts at some keys.
 func splitPosts(t *testing.T, w *testCluster, ids ...int64) {
 	t.Helper()
-	schema, _ := w.engines[0].Schemas()
+	schema, _ := w.engines[0].CachedSchemas()
 	for _, id := range ids {
 		row := make([]value.Value, 6)
 		row[0] = value.NewInt(value.Int4, id)

@@ -105,7 +105,7 @@ func TestPlansWhileTablesChange(t *testing.T) {
 		defer late.Close(t.Context())
 		play(t, w.engines[0].Session(), []step{{"create table t (id int primary key)", nil}})
 		play(t, late, []step{{"begin", nil}, {sql, []string{"0"}}})
-		before, _ := w.engines[1].Schemas()
+		before, _ := w.engines[1].CachedSchemas()
 		play(t, w.engines[0].Session(), []step{{"alter table t add column n int", nil}})
 		var work sync.WaitGroup
 		for range 16 {
@@ -117,7 +117,7 @@ func TestPlansWhileTablesChange(t *testing.T) {
 			})
 		}
 		work.Wait()
-		latest, past := w.engines[1].Schemas()
+		latest, past := w.engines[1].CachedSchemas()
 		require.NotSame(t, before, latest)
 		require.Same(t, before, past)
 		play(t, late, []step{{sql, []string{"0"}}, {"commit", nil}})

@@ -172,7 +172,7 @@ func TestCursorAcrossSplits(t *testing.T) {
 		for i, sql := range []string{"select k from t order by k", "select k from t order by k desc", "select k, name from t join names on id = v order by k"} {
 			want := rows(run(t, s, sql))
 			play(t, s, []step{{"begin", nil}, {"declare c cursor for " + sql, nil}, {"fetch 70 c", want[:70]}})
-			schema, _ := w.engines[0].Schemas()
+			schema, _ := w.engines[0].CachedSchemas()
 			for _, k := range []int{200 + i, 24800 - i} {
 				_, err := w.Node(1).Split(t.Context(), schema.Table("t").RowKey([]value.Value{value.NewInt(value.Int4, int64(k)), {}}))
 				require.NoError(t, err)

@@ -176,7 +176,7 @@ func TestInvertedIndexReadsFewRows(t *testing.T) {
 			})
 			require.Equal(t, 3000*(1+6+1+2), w.kept(t))
 			if sharding != "" { // most rows are then in another shard than the entries
-				schema, _ := w.engines[0].Schemas()
+				schema, _ := w.engines[0].CachedSchemas()
 				_, err := w.Node(1).Split(t.Context(), schema.Table("t").RowKey([]value.Value{value.NewInt(value.Int4, 2000)}))
 				require.NoError(t, err)
 			}

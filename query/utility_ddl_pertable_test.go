@@ -76,12 +76,12 @@ func TestSchemaFromChangesIsComplete(t *testing.T) {
 			{"drop schema other cascade"},
 		} {
 			run(t, s, "table kept")
-			before, _ := w.engines[0].Schemas()
+			before, _ := w.engines[0].CachedSchemas()
 			for _, sql := range statements {
 				run(t, s, sql)
 			}
 			run(t, s, "select from pg_class")
-			got, _ := w.engines[0].Schemas()
+			got, _ := w.engines[0].CachedSchemas()
 			want, err := w.engines[0].WholeSchema(t.Context())
 			require.NoError(t, err)
 			require.Same(t, want.Table("kept"), want.Tables["kept"], "Load fills the exported maps")
