@@ -110,7 +110,7 @@ func (c configuration) settings() map[string]string {
 
 // needsRestart reports whether the server must restart to go from some values of knobs to others.
 func (c *tunedCopy) needsRestart(from, to map[string]string) bool {
-	return slices.ContainsFunc(c.knobs, func(k knob) bool { return (k.Scope == onRestart || k.Scope == ofNode) && from[k.Name] != to[k.Name] })
+	return slices.ContainsFunc(c.knobs, func(k knob) bool { return k.needsRestart() && from[k.Name] != to[k.Name] })
 }
 
 // prepareComparison makes both runs of a pair follow a restart, if one of them must. Otherwise only one would begin with cold caches.

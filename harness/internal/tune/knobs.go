@@ -148,6 +148,8 @@ func knobsOf(list []allowed, source *dbcopy.Source, clients int, mayChange func(
 	return knobs
 }
 
+func (k knob) needsRestart() bool { return k.Scope == onRestart || k.Scope == ofNode }
+
 // change returns the change of the knob to one of its values.
 func (k knob) change(value int) change {
 	c := change{Title: fmt.Sprintf("%s = %s", k.Name, k.Values[value]), setting: k.Name, value: k.Values[value], Apply: k.statement(k.Values[value]), Undo: k.statement("")}

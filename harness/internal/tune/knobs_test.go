@@ -104,8 +104,8 @@ func TestBothSidesOfAPairRestart(t *testing.T) {
 	require.Empty(t, compare(filter, nil))
 }
 
-func TestOnlyPromisingValuesAreJudged(t *testing.T) {
+func TestLargestEffectIsJudgedFirst(t *testing.T) {
 	knobs := nodeKnobs(1<<30, 2, func(string) string { return "" })
-	winner := search.Winner{Configuration: []int{1, 1, 1}, Effects: []float64{0.02, 0.002, 0.1}}
-	require.Equal(t, "--memory = 2048MiB; GOGC = 200", promisingChanges(knobs, winner).String())
+	winner := search.Winner{Configuration: []int{1, 0, 1}, Effects: []float64{0.02, 0, 0.1}}
+	require.Equal(t, "--memory = 2048MiB; GOGC = 200", byEffect(knobs, winner).String())
 }

@@ -21,10 +21,8 @@ const (
 	searchShare    = 0.55
 	maxSearchPairs = 64
 	pairsPerValue  = 4
-	// A search that the budget ends before minSearchPairs tells nothing.
+	// Fewer pairs than minSearchPairs tell nothing.
 	minSearchPairs = 6
-	// minEffect is the expected gain from which a value is judged. It is below minGain, because the model understates what it has seen rarely.
-	minEffect = minGain / 3
 )
 
 // searchSettings finds the best configuration of all knobs, and then judges each of its values as a change of its own. Most of a
@@ -57,17 +55,32 @@ func settingChanges(knobs []knob, values []int) (changes configuration) {
 	return changes
 }
 
-// findWinner searches, and returns the changes of the best configuration that seem to gain.
-func (t *tuner) findWinner(ctx context.Context) (configuration, error) {
-	end, err := remember(t.journal, fmt.Sprintf("end of the search by %v: %v", t.deadline, t.best), func() (time.Duration, error) {
-		return t.deadline - time.Duration((1-searchShare)*float64(t.deadline-t.journal.spent())), nil
+// affordablePairs returns how many pairs fit the search's share of the time.
+func (t *tuner) affordablePairs(ctx context.Context) (int, error) {
+	return remember(t.journal, fmt.Sprintf("pairs for settings by %v: %v", t.deadline, t.best), func() (int, error) {
+		each := max(t.lastPair, 2*t.trials.RunLength())
+		if slices.ContainsFunc(t.copy.knobs, knob.needsRestart) {
+			begin := time.Now()
+			if err := t.copy.Configure(ctx, nil, true); err != nil {
+				return 0, err
+			}
+			each += 2 * time.Since(begin)
+		}
+		return min(int(searchShare*float64(t.deadline-t.journal.spent())/float64(each)), maxSearchPairs), nil
 	})
+}
+
+// findWinner searches, and returns the changes of the best configuration if it seems to gain.
+func (t *tuner) findWinner(ctx context.Context) (configuration, error) {
+	noTime := finding{change: change{Title: "settings"}, Verdict: unmeasured, Reason: errBudget.Error()}
+	pairs, err := t.affordablePairs(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer func(deadline time.Duration) { t.deadline = deadline }(t.deadline)
-	t.deadline = min(end, t.deadline)
-
+	if pairs < minSearchPairs {
+		t.add(noTime)
+		return nil, nil
+	}
 	knobs := t.copy.knobs
 	var space []search.Knob
 	var names []string
@@ -79,7 +92,7 @@ func (t *tuner) findWinner(ctx context.Context) (configuration, error) {
 	}
 	number := 0
 	t.needsNewData = true
-	winner, err := search.Maximize(space, min(maxSearchPairs, pairsPerValue*values), func(values []int) (float64, error) {
+	winner, err := search.Maximize(space, min(pairs, pairsPerValue*values), func(values []int) (float64, error) {
 		p, err := t.pair(ctx, "searching settings", number, t.best, slices.Concat(t.best, settingChanges(knobs, values)))
 		number++
 		return p.throughputRatio(), err
@@ -87,26 +100,26 @@ func (t *tuner) findWinner(ctx context.Context) (configuration, error) {
 	if err != nil && !errors.Is(err, errBudget) {
 		return nil, err
 	}
-	if err != nil && winner.Trials < minSearchPairs {
-		t.add(finding{change: change{Title: "settings"}, Verdict: unmeasured, Reason: errBudget.Error()})
+	if winner.Tried == 0 {
+		t.add(noTime)
 		return nil, nil
 	}
-	t.report.note("The search over settings took %d pairs, and varied %s.", winner.Trials, strings.Join(names, ", "))
-	changes := promisingChanges(knobs, winner)
-	if len(changes) == 0 {
-		reason := "no gain: the best configuration is expected to have " + paired.FormatChange(math.Expm1(winner.Gain))
-		t.add(finding{change: change{Title: "settings"}, Verdict: rejected, Reason: reason})
+	tried := fmt.Sprintf("%d configurations of %s", winner.Tried, strings.Join(names, ", "))
+	if gain := math.Expm1(winner.Gain); gain < minGain {
+		t.add(finding{change: change{Title: tried}, Verdict: rejected, Reason: "no gain: the best had " + paired.FormatChange(gain)})
+		return nil, nil
 	}
-	return changes, nil
+	t.report.note("The search tried %s. Each value of the best was judged by itself.", tried)
+	return byEffect(knobs, winner), nil
 }
 
-// promisingChanges returns the changes of a winner that have minEffect, the largest first.
-func promisingChanges(knobs []knob, winner search.Winner) configuration {
+// byEffect returns the changes of a winner. Those that made most difference in the search come first.
+func byEffect(knobs []knob, winner search.Winner) configuration {
 	effects := map[string]float64{}
 	for i, k := range knobs {
 		effects[k.Name] = winner.Effects[i]
 	}
-	changes := slices.DeleteFunc(settingChanges(knobs, winner.Configuration), func(c change) bool { return effects[c.setting] < minEffect })
+	changes := settingChanges(knobs, winner.Configuration)
 	sorting.Stable(changes, func(a, b change) int { return cmp.Compare(effects[b.setting], effects[a.setting]) })
 	return changes
 }

@@ -1,145 +1,88 @@
 package search
 
 import (
-	"fmt"
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"slices"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
+	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
 
-// A Knob is a setting with two or more values, which are numbered from 0 in the order of their size.
-type Knob struct {
-	Values int
-	// Current is the user's value, and Guess that of the usual advice.
-	Current, Guess int
+// A measureIndex returns the value of the configuration with an index. Higher is better.
+type measureIndex func(configuration int) (float64, error)
+
+// A result has the values of a configuration.
+type result struct {
+	configuration int
+	values        []float64
 }
 
-// A Measure returns the gain of a configuration, which has a value for each knob: the logarithm of the ratio of its throughput to that of
-// the current configuration.
-type Measure func(configuration []int) (gain float64, err error)
+func (r result) mean() float64 { return stats.Mean(r.values) }
 
-// A Winner is the configuration with the highest expected gain.
-type Winner struct {
-	Configuration []int
-	Gain          float64
-	// Effects has the part of Gain that each knob would lose with its current value.
-	Effects []float64
-	// Trials is the number of measurements. Without any there is no Configuration.
-	Trials int
+func sortBestFirst(results []result) {
+	sorting.Stable(results, func(a, b result) int { return cmp.Compare(b.mean(), a.mean()) })
 }
 
 const (
-	// poolSize is the number of random configurations among which the search chooses.
-	poolSize = 2000
-	// changeShare of the knobs differ from the user's in a random configuration.
-	changeShare = 0.4
-	// firstTrials measure the first configurations of the pool, for the first model.
-	firstTrials = 4
+	// startShare of the runs measure the first configurations of the pool, for the first model.
+	startShare = 0.25
 	// optimism is the number of standard deviations that are added to a prediction, so that unknown regions are tried too.
-	optimism = 2
-	// finalModels are averaged to choose the winner.
-	finalModels = 16
-	// lossScale is the loss from which dampLoss shrinks it markedly.
-	lossScale = 0.15
+	optimism = 0.5
 )
 
-// Maximize searches the values of one or more knobs with a number of measurements. After an error it returns the winner so far.
-func Maximize(knobs []Knob, trials int, measure Measure, random *rand.Rand) (Winner, error) {
-	return maximizeAmong(newPool(knobs, random), knobs, trials, measure, random)
-}
-
-// newPool returns distinct configurations other than the current one: the usual advice, and then random ones.
-func newPool(knobs []Knob, random *rand.Rand) (pool [][]int) {
-	current, next := currentOf(knobs), make([]int, len(knobs))
-	for i, k := range knobs {
-		next[i] = k.Guess
-	}
-	isKnown := map[string]bool{fmt.Sprint(current): true}
-	for range poolSize {
-		if key := fmt.Sprint(next); !isKnown[key] {
-			isKnown[key] = true
-			pool = append(pool, next)
+// explore measures up to runs configurations of a pool, which has the features of each, and returns the results, the best first. It
+// begins with the first ones: these should be good guesses, followed by random ones. After an error it returns the results so far.
+func explore(pool [][]float64, runs int, measure measureIndex, random *rand.Rand) (results []result, err error) {
+	defer func() { sortBestFirst(results) }()
+	var samples []sample
+	isMeasured := make([]bool, len(pool))
+	for next := range min(runs, len(pool)) {
+		if float64(next) >= max(startShare*float64(runs), minSplit) {
+			next = mostPromising(pool, isMeasured, newForest(samples, random))
 		}
-		next = slices.Clone(current)
-		for i, k := range knobs {
-			if random.Float64() < changeShare {
-				next[i] = (k.Current + 1 + random.IntN(k.Values-1)) % k.Values
-			}
-		}
-	}
-	return pool
-}
-
-func currentOf(knobs []Knob) (configuration []int) {
-	for _, k := range knobs {
-		configuration = append(configuration, k.Current)
-	}
-	return configuration
-}
-
-// maximizeAmong is Maximize for the configurations of a pool.
-func maximizeAmong(pool [][]int, knobs []Knob, trials int, measure Measure, random *rand.Rand) (Winner, error) {
-	m := newModel(knobs)
-	for trial := range trials {
-		next := pool[trial%len(pool)]
-		if trial >= firstTrials {
-			m.resample(random)
-			next = mostPromising(pool, m)
-		}
-		gain, err := measure(next)
+		value, err := measure(next)
 		if err != nil {
-			return chooseWinner(pool, m, random), err
+			return results, err
 		}
-		m.observe(next, dampLoss(gain))
+		isMeasured[next], samples, results = true, append(samples, sample{pool[next], value}), append(results, result{next, []float64{value}})
 	}
-	return chooseWinner(pool, m, random), nil
+	return results, nil
 }
 
-// dampLoss shrinks large losses. How bad a bad value is does not matter, and its size would hide the gains of other knobs.
-func dampLoss(gain float64) float64 {
-	if gain >= 0 {
-		return gain
-	}
-	return -lossScale * math.Log1p(-gain/lossScale)
-}
-
-// mostPromising returns the configuration with the highest upper confidence bound. It may have been measured before.
-func mostPromising(pool [][]int, m *model) (best []int) {
+// mostPromising returns the unmeasured configuration with the highest optimistic prediction.
+func mostPromising(pool [][]float64, isMeasured []bool, f forest) (best int) {
 	highest := math.Inf(-1)
-	for _, c := range pool {
-		if bound := m.upperBound(c, optimism); bound > highest {
-			best, highest = c, bound
+	for i, features := range pool {
+		if mean, deviation := f.predict(features); !isMeasured[i] && mean+optimism*deviation > highest {
+			best, highest = i, mean+optimism*deviation
 		}
 	}
 	return best
 }
 
-// chooseWinner goes by the model, because the best of many noisy measurements is mostly luck.
-func chooseWinner(pool [][]int, m *model, random *rand.Rand) Winner {
-	w := Winner{Gain: math.Inf(-1), Trials: len(m.gains)}
-	if w.Trials == 0 {
-		return w
+// halve measures the best of some results again, drops the worse half, and repeats that with twice the runs for each until one is left.
+// It uses at most runs measurements. After an error it returns the best so far. results must not be empty.
+func halve(results []result, runs int, measure measureIndex) (result, error) {
+	n := 1
+	for rounds := 1; 2*n <= len(results) && 2*n*rounds <= runs; rounds++ { // each round has as many runs as the first
+		n *= 2
 	}
-	var models []model
-	for range finalModels {
-		m.resample(random)
-		models = append(models, *m)
-	}
-	expectedGain := func(c []int) (sum float64) {
-		for i := range models {
-			sum += models[i].mean(c)
+	results = slices.Clone(results[:n])
+	for repeats := 1; len(results) > 1; repeats *= 2 {
+		for range repeats {
+			for i := range results {
+				value, err := measure(results[i].configuration)
+				if err != nil {
+					sortBestFirst(results)
+					return results[0], err
+				}
+				results[i].values = append(slices.Clip(results[i].values), value)
+			}
 		}
-		return sum / finalModels
+		sortBestFirst(results)
+		results = results[:len(results)/2]
 	}
-	for _, c := range pool {
-		if gain := expectedGain(c); gain > w.Gain {
-			w.Configuration, w.Gain = c, gain
-		}
-	}
-	for i, k := range m.knobs {
-		without := slices.Clone(w.Configuration)
-		without[i] = k.Current
-		w.Effects = append(w.Effects, w.Gain-expectedGain(without))
-	}
-	return w
+	return results[0], nil
 }

@@ -1,11 +1,9 @@
 package search
 
 import (
-	"cmp"
 	"errors"
 	"flag"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 
@@ -37,32 +35,17 @@ func atRandom(pool [][]int, _ []Knob, trials int, measure Measure, _ *rand.Rand)
 	return best
 }
 
-// atRandomWithHalving is a stronger baseline. It spends three eighths of the trials on repeating the best of the others: it drops the
-// worse half, and doubles the repetitions, until one is left.
+// atRandomWithHalving is a stronger baseline: the search without its forest.
 func atRandomWithHalving(pool [][]int, _ []Knob, trials int, measure Measure, _ *rand.Rand) []int {
-	type candidate struct {
-		configuration []int
-		sum           float64
+	byIndex := func(i int) (float64, error) { return measure(pool[i]) }
+	var results []result
+	for i := range min(int(exploreShare*float64(trials)), len(pool)) {
+		gain, _ := byIndex(i)
+		results = append(results, result{i, []float64{gain}})
 	}
-	var left []candidate
-	for _, c := range pool[:min(trials*5/8, len(pool))] {
-		left = append(left, candidate{configuration: c})
-	}
-	keep := 1
-	for rounds := 1; 2*keep*rounds <= trials-len(left); rounds++ {
-		keep *= 2
-	}
-	for round := 0; len(left) > 1; round++ {
-		for i := range left {
-			for range 1 << max(round-1, 0) {
-				gain, _ := measure(left[i].configuration)
-				left[i].sum += gain
-			}
-		}
-		slices.SortFunc(left, func(a, b candidate) int { return cmp.Compare(b.sum, a.sum) })
-		left = left[:keep>>round]
-	}
-	return left[0].configuration
+	sortBestFirst(results)
+	best, _ := halve(results, trials-len(results), byIndex)
+	return pool[best.configuration]
 }
 
 // trueGains returns the gain of a method's choice in each repetition. Measurements vary by noise, and one in 20 by three times as much.
@@ -87,12 +70,12 @@ func TestModelNeedsTwoThirdsOfTheTrials(t *testing.T) {
 	whole := syntheticSurface("", 4, 1, 0.05)
 	s := surface{draw: func(random *rand.Rand) ([]Knob, [][]int, func([]int) float64) {
 		knobs, pool, gain := whole.draw(random)
-		return knobs, pool[:200], gain
+		return knobs, pool[:300], gain
 	}}
-	mean := func(choose method, trials int) float64 { return stats.Mean(trueGains(s, choose, trials, 0.05, 16)) }
+	mean := func(choose method, trials int) float64 { return stats.Mean(trueGains(s, choose, trials, 0.03, 40)) }
 	model := mean(byModel, 40)
 	require.Greater(t, model, mean(atRandom, 60))
-	require.Greater(t, model, mean(atRandomWithHalving, 60))
+	require.Greater(t, model, 1.05*mean(atRandomWithHalving, 60), "without its forest the search comes close to 1")
 }
 
 // Knob 0 gains 20 % at its last value, knob 1 costs much at any other, and knob 2 does nothing.
@@ -107,14 +90,30 @@ func TestWinnerAfterAnError(t *testing.T) {
 		return []float64{0, 0, 0.05, 0.2}[c[0]] + []float64{-2, 0, -0.3}[c[1]], nil
 	}, rand.New(rand.NewPCG(1, 1)))
 	require.ErrorIs(t, err, stop)
-	require.Equal(t, 20, w.Trials)
+	require.Equal(t, 20, w.Tried)
 	require.Equal(t, []int{0, 2, 0}, tried[0], "the usual advice")
 	require.NotContains(t, tried, currentOf(knobs))
 	require.Equal(t, []int{3, 1}, w.Configuration[:2])
 	require.InDelta(t, 0.2, w.Gain, 0.01)
-	require.InDeltaSlice(t, []float64{0.2, 0, 0}, w.Effects, 0.01)
-	goodTrials := slices.DeleteFunc(tried[10:], func(c []int) bool { return c[0] != 3 || c[1] != 1 })
-	require.Greater(t, len(goodTrials), 2, "the last ten trials follow the model: by chance one in twelve would have both values")
+	require.Zero(t, w.Effects[1], "the winner has its current value")
+}
+
+// The first value of configuration 0 was luck.
+func TestHalvingDropsALuckyWinner(t *testing.T) {
+	var results []result
+	for i, v := range []float64{2, 1.5, 1.4, 1.3, 1.2, 1.1, 1, 1, 1} {
+		results = append(results, result{i, []float64{v}})
+	}
+	runs := 0
+	best, err := halve(results, 24, func(i int) (float64, error) {
+		if runs++; i == 3 {
+			return 1.3, nil
+		}
+		return 1, nil
+	})
+	require.NoError(t, err)
+	require.Equal(t, 3, best.configuration)
+	require.Equal(t, 24, runs)
 }
 
 var (
@@ -123,7 +122,7 @@ var (
 	surfaceFiles = flag.String("surface", "", "CSV `files` of further runs, separated by commas: see publicSurface")
 )
 
-// The search was designed on the fitted surfaces alone. A change that is chosen by the others needs new held-out ones.
+// Design a change of the search on the fitted surfaces alone, or it needs new held-out ones.
 func studiedSurfaces(t *testing.T) (fitted, heldOut []surface) {
 	fitted = append(recordedSurfaces(t, "fitted.json"), syntheticSurface("synthetic, 4 knobs", 4, 1, 0.05))
 	heldOut = append(recordedSurfaces(t, "heldout.json"), syntheticSurface("synthetic, 7 knobs", 7, 4, 0.04))
@@ -133,7 +132,7 @@ func studiedSurfaces(t *testing.T) (fitted, heldOut []surface) {
 	return fitted, heldOut
 }
 
-// go test ./harness/internal/tune/search -run Recorded -v -repetitions 60 -surface SYSBENCH_20knob.csv,JOB_20knob.csv
+// go test ./harness/internal/tune/search -run Recorded -v -repetitions 50 -surface SYSBENCH_20knob.csv,JOB_20knob.csv
 func TestRecordedSurfaces(t *testing.T) {
 	if *repetitions == 0 {
 		t.Skip("needs -repetitions, and minutes")
