@@ -76,7 +76,7 @@ func TestStatusNamesTables(t *testing.T) {
 		at, hashed, tenants := catalog.BucketStart, s.Table("b").Group.ID, s.Table("tenants").Group.ID
 		rows, index := s.Table("ranged").Span(0)
 		for _, c := range []struct{ start, end, want string }{
-			{catalog.Home, catalog.Prefix, ""},
+			{catalog.Home, at(hashed, 0), "the catalog"},
 			{catalog.Home, "", "the catalog; tables secret_a, b, ranged and 1 more table"},
 			{at(hashed, 0), at(hashed, 1), "tables secret_a, b, bucket 0 of 4"},
 			{at(hashed, 1), at(hashed, 3), "tables secret_a, b, buckets 1 to 2 of 4"},

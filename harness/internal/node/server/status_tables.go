@@ -108,7 +108,12 @@ const maxNamedRelations = 3
 // describe names the relations of a shard. It returns "" if it knows none.
 func (m relationMap) describe(sh *meta.Shard) string {
 	found := m.within(sh.Span)
-	if sh.ID == meta.MetaShard || len(found) == 0 {
+	switch {
+	case sh.ID == meta.MetaShard || len(m) == 0:
+		return ""
+	case len(found) == 0 && sh.Span.Start == catalog.Home:
+		return "the catalog"
+	case len(found) == 0:
 		return ""
 	}
 	var tables, indexes []string
