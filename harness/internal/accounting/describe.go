@@ -84,8 +84,9 @@ func (b *Bottleneck) words() (summary, next string) {
 		if isPostgreSQL {
 			return "Commits wait for a standby.", "Shorten the round trip to the synchronous standby, or commit less often."
 		}
-		if n := b.account.Nodes; len(n) == 1 && n[0].ID == 0 { // the nodes share a process, and may have no network
-			return "Operations wait for rounds of messages between the nodes.", "Save rounds in these operations, or let more operations share each."
+		if !b.isOfLinks() {
+			return "Operations wait until other nodes have done their part: for rounds of messages, or in polls.",
+				"Save rounds and polls in these operations, or let more operations share each."
 		}
 		return "Operations wait for the network" + b.where("to") + ".", "Shorten the round trips between the nodes, or take fewer: send each transaction as one statement or pipeline."
 	case KindClock:
@@ -98,6 +99,14 @@ func (b *Bottleneck) words() (summary, next string) {
 			"Send fewer and larger requests, or move the clients closer to the server. More clients would get more done."
 	}
 	return "No part of the time stands out.", "No single change would gain much. Begin with the largest part."
+}
+
+// isOfLinks reports whether most of a wait for other nodes has a known peer. Nodes that share a process may have no network at all.
+func (b *Bottleneck) isOfLinks() bool {
+	if n := b.account.Nodes; len(n) == 1 && n[0].ID == 0 {
+		return false
+	}
+	return !slices.ContainsFunc(groupBy(b.parts, func(p Part) uint64 { return p.Node }), func(s Share[uint64]) bool { return s.Key == 0 && s.Share >= majority })
 }
 
 // Where returns the nodes of the bottleneck for a sentence, such as " on node 2". It is "" if it has none.

@@ -28,7 +28,8 @@ func accountWith(state accounting.State, share, usedCPUs float64) *accounting.Ac
 
 // .ci/bench/planted does the same with a real database.
 func TestBottleneckIsTheLargestPartOfTheAccount(t *testing.T) {
-	address := pgmock.ListenAnswering(t, nil)
+	address, polls := pgmock.ListenAnswering(t, nil), accountWith(accounting.OtherNodes, 0.8, 0.5)
+	polls.Add(accounting.Part{State: accounting.OtherNodes, Time: time.Minute})
 	for _, x := range []struct {
 		account   *accounting.Account
 		resources string
@@ -40,6 +41,7 @@ func TestBottleneckIsTheLargestPartOfTheAccount(t *testing.T) {
 		{accountWith(accounting.Locks, 0.8, 1.94), "", nil, []string{"locks on node 2", "about 3 % more throughput; then the CPUs"}},
 		{accountWith(accounting.Running, 0.8, 1.94), "", nil, []string{"CPU time on node 2", "CPU profile: txn.hottest 30 %"}},
 		{accountWith(accounting.OtherNodes, 0.8, 0.5), "", []string{"--hosts", "local", "--latency", "2ms"}, []string{"network to node 2", "--latency adds 2ms"}},
+		{polls, "", nil, []string{"for rounds of messages, or in polls"}},
 		{accountWith(accounting.CPUWait, 0.8, 0.5), "0.9 cpu-throttled 0.5 cpu-quota", nil, []string{"quota of 0.5 CPUs", "Raise the CPU quota"}},
 	} {
 		f := newFakeCluster()

@@ -160,6 +160,9 @@ func run(ctx context.Context, r *Request, clients []*client) *Reply {
 			mu.Lock()
 			defer mu.Unlock()
 			for _, p := range parts {
+				if p.State == account.OtherNodes && p.Node == meter.Node() { // a poll or a quorum, and no link to this node
+					p.Node = 0
+				}
 				reply.Parts = append(reply.Parts, accounting.Part{State: accounting.StateOf(p.State), Node: p.Node, Time: p.Time})
 			}
 		})
