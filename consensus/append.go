@@ -21,7 +21,7 @@ type logWrite struct {
 func (d *logWrite) Written(err error) {
 	d.err = err
 	if d.times != nil {
-		d.times.writeTime = d.r.host.log.Disk().WriteTime(0) // no write runs now
+		d.times.syncTime = d.r.host.log.Disk().SyncTime()
 	}
 	d.r.worker.post(input{kind: inputLogWritten, h: d.r.host, r: d.r, msg: d})
 }

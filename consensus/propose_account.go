@@ -36,15 +36,15 @@ type batchTimes struct {
 	sync    time.Duration
 	backlog [2]time.Duration // of the leader and of the follower
 
-	writeTime time.Duration // the disk's when it was proposed
+	syncTime time.Duration // the disk's when it was proposed
 }
 
 // A writeTimes has the instants of a write with a metered batch.
 type writeTimes struct {
-	first, last                uint64            // the indexes of a leader's entries
-	arrival                    transport.Arrival // of a follower's
-	writeTimeBefore, writeTime time.Duration     // of the disk
-	report                     [3]uint64
+	first, last              uint64            // the indexes of a leader's entries
+	arrival                  transport.Arrival // of a follower's
+	syncTimeBefore, syncTime time.Duration     // of the disk
+	report                   [3]uint64
 }
 
 // A replicationTimes is a replica's state for the accounts of proposals. The worker owns it, except for arrival.
@@ -87,7 +87,7 @@ func (r *replica) takeArrival(now account.Instant) transport.Arrival {
 // noteProposed follows the proposal of a metered batch to Raft.
 func (r *replica) noteProposed(t *batchTimes) {
 	t.proposed, t.wasBlocked = account.Now(), r.times.isBlocked
-	t.writeTime = r.host.log.Disk().WriteTime(t.proposed)
+	t.syncTime = r.host.log.Disk().SyncTime()
 	last, _ := r.log.LastIndex() // after an error no follower reports
 	r.times.isWriteDue, r.times.meteredUpTo = true, last+uint64(len(r.proposed))+1
 }
@@ -116,7 +116,7 @@ func (r *replica) timeWrite(w *logWrite, entries []*pb.Entry) {
 	if len(entries) > 0 {
 		w.times = &writeTimes{
 			first: entries[0].GetIndex(), last: entries[len(entries)-1].GetIndex(),
-			arrival: r.times.appended, writeTimeBefore: r.host.log.Disk().WriteTime(account.Now()),
+			arrival: r.times.appended, syncTimeBefore: r.host.log.Disk().SyncTime(),
 		}
 	}
 }
@@ -130,14 +130,14 @@ func (r *replica) noteWritten(w *logWrite) {
 	}
 	for _, b := range r.inflight {
 		if t := b.times; t != nil && w.times.first <= b.index && b.index <= w.times.last {
-			t.committed, t.via, t.sync = now, 0, w.times.writeTime-t.writeTime
+			t.committed, t.via, t.sync = now, 0, w.times.syncTime-t.syncTime
 		}
 	}
 }
 
 // addReport adds a follower's times to its acknowledgements.
 func (t *writeTimes) addReport(responses []*pb.Message, now account.Instant) {
-	sync := t.writeTime - t.writeTimeBefore
+	sync := t.syncTime - t.syncTimeBefore
 	backlog := t.arrival.Backlog(now - sync)
 	t.report = [...]uint64{uint64(sync.Microseconds()), uint64(backlog.Least.Microseconds()), uint64(backlog.Slack.Microseconds())}
 	for _, m := range responses {

@@ -30,12 +30,12 @@ type sessionAccount struct {
 	omitted   time.Duration           // of its time
 	partsRoom account.Parts
 	isMetered bool // the meter runs
-	isTail    bool // it does so for the transfer of the last statement's rows, since timing.End
+	isTail    bool // it does so for the transfer of the last statement's rows
+	tailBegan time.Time
 
 	arrival *int64    // see NoteArrivals; nil if no server reports its requests
 	counted int64     // the last arrival whose backlog is in the account
 	parsed  time.Time // when the first Parse since the last statement began, if it is in a request with a backlog
-	lastEnd int64     // of the last statement, like arrival
 }
 
 // metered returns the context in which the next statement is measured, and the meter of its cost.
@@ -93,7 +93,7 @@ func (a *sessionAccount) takeBacklog(now time.Time) time.Duration {
 		now = a.parsed
 	}
 	// A client that sends ahead waits for the session, and not for a CPU.
-	return time.Duration(max(0, now.UnixNano()-max(a.counted, a.lastEnd)))
+	return time.Duration(max(0, now.UnixNano()-max(a.counted, int64(a.timing.End))))
 }
 
 // startAccount precedes work for the client that begins now. metered must have been called.
@@ -148,10 +148,7 @@ func (o *observedSession) stopAccount(took time.Duration, now time.Time) *monito
 	}
 	a, m := &o.account, o.meter
 	t := &a.timing
-	t.Parts, t.Took, t.Node, t.End = nil, took-a.omitted, m.time.Node(), account.InstantOf(now)
-	if a.arrival != nil {
-		a.lastEnd = now.UnixNano()
-	}
+	t.Parts, t.Took, t.Node, t.End = nil, took-a.omitted, m.time.Node(), time.Duration(now.UnixNano())
 	if a.isMetered {
 		a.isMetered = false
 		m.SetAccount(nil)
@@ -167,7 +164,7 @@ func (o *observedSession) finishAccount(hasRest bool) {
 	a := &o.account
 	a.timing.Backlog, a.timing.LockWait = 0, 0
 	if hasRest && a.arrival != nil { // other callers may do anything before they ask for the rows
-		a.isTail = true
+		a.isTail, a.tailBegan = true, time.Now()
 		o.startMeter()
 	}
 }
@@ -185,7 +182,7 @@ func (o *observedSession) omitFromAccount(since time.Time) { o.account.omitted +
 func (o *observedSession) endTail() {
 	a, now := &o.account, time.Now()
 	a.isTail, a.omitted = false, 0
-	o.session.engine.statements.AddTime(a.entry, o.stopAccount(account.InstantOf(now)-a.timing.End, now))
+	o.session.engine.statements.AddTime(a.entry, o.stopAccount(now.Sub(a.tailBegan), now))
 	o.finishAccount(false)
 }
 

@@ -117,6 +117,9 @@ func TestLinkTellsAPausedNodeFromTheNetwork(t *testing.T) {
 	here, there := l.Divide(900*ms, Backlog{Slack: 900 * ms}, Backlog{Least: 5 * ms, Slack: 2000 * ms})
 	require.Zero(t, here)
 	require.InDelta(t, 880*ms, there, float64(ms))
+	// It was paused before it could respond, and then all its responses came at once.
+	here, _ = l.Divide(900*ms, Backlog{Least: ms, Slack: 900 * ms}, Backlog{})
+	require.Equal(t, ms, here)
 	// The node has read its socket all the time, so the message was on its way.
 	here, there = l.Divide(900*ms, Backlog{}, Backlog{Slack: ms})
 	require.Equal(t, ms, here+there)

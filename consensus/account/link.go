@@ -12,6 +12,9 @@ type Backlog struct{ Least, Slack time.Duration }
 // exactSlack is the slack below which a backlog counts as exact.
 const exactSlack = 200 * time.Microsecond
 
+// maxHiddenFactor bounds how much longer than its known backlog a response is believed to have waited in this node's socket.
+const maxHiddenFactor = 30
+
 // A Link divides the round trips to one node. It is safe for concurrent use.
 type Link struct {
 	network atomic.Int64 // the moving average of the round trips whose backlogs were known exactly
@@ -24,10 +27,11 @@ func (l *Link) Divide(transit time.Duration, here, there Backlog) (waitedHere, w
 	if slack := here.Slack + there.Slack; slack < exactSlack {
 		l.network.Store(int64(usual + (network-usual)/4))
 	} else if excess := min(network-2*usual, slack); excess > 0 {
-		// Data piles up in the socket of the node that does not run.
-		if here.Slack == 0 || (there.Slack > 0 && there.Least >= here.Least) {
+		// Data piles up in the socket of the node that does not run. A node that reads a burst of responses has slack too, but hardly any backlog.
+		switch {
+		case there.Slack > 0 && (there.Least >= here.Least || here.Slack == 0):
 			there.Least += min(excess, there.Slack)
-		} else {
+		case here.Least >= excess/maxHiddenFactor:
 			here.Least += min(excess, here.Slack)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/consensus/folder"
 	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
@@ -40,12 +39,11 @@ type Disk struct {
 
 	buffered  atomic.Int64  // bytes appended and not yet written
 	flushStep atomic.Uint64 // progress of flushes, odd during one; changed by the holder of flushLock
-	// writeClock is twice the result of WriteTime. During a write it is odd, and lacks the present instant.
-	writeClock atomic.Int64
-	busyUntil  account.Instant // the end of the last sync; guarded by flushLock
-	spareNum   atomic.Uint32
-	stats      counters
-	failure    atomicptr.Pointer[failure]
+	// syncClock is twice the result of SyncTime. During a sync it is odd, and lacks the present time.
+	syncClock atomic.Int64
+	spareNum  atomic.Uint32
+	stats     counters
+	failure   atomicptr.Pointer[failure]
 
 	// Owned by the holder of flushLock.
 	unsynced       bool // data was written since the last sync

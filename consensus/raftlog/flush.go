@@ -3,8 +3,6 @@ package raftlog
 import (
 	"fmt"
 	"time"
-
-	"github.com/phantomdb/phantomdb/consensus/account"
 )
 
 // keepBufferBytes bounds the memory that a buffer keeps between flushes.
@@ -130,19 +128,9 @@ func (d *Disk) recycleBuffer(b buffer) {
 	d.mu.Unlock()
 }
 
-// WriteTime returns for how long the Disk has been writing and syncing at an instant that has just passed. The difference of two results
-// is the part of a wait that the device explains.
-func (d *Disk) WriteTime(now account.Instant) time.Duration {
-	clock := d.writeClock.Load()
-	return time.Duration(clock>>1) + time.Duration(clock&1)*now
-}
-
 // writeBuffer writes the buffer to its segments, and syncs them if sync is set.
 func (d *Disk) writeBuffer(writes []segmentWrite, sync bool) error {
-	bytes, start := 0, account.Now()
-	d.writeClock.Add(-int64(start)<<1 + 1)
-	d.busyUntil = start
-	defer func() { d.writeClock.Add(int64(d.busyUntil)<<1 - 1) }()
+	bytes, start := 0, time.Now()
 	synced := d.stats.syncs.Load()
 	for i := range writes {
 		w := &writes[i]
@@ -177,16 +165,17 @@ func (d *Disk) writeBuffer(writes []segmentWrite, sync bool) error {
 }
 
 // simulateDelay sleeps for the rest of the simulated latency of a write that started at start.
-func (d *Disk) simulateDelay(bytes int, synced bool, start account.Instant) {
+func (d *Disk) simulateDelay(bytes int, synced bool, start time.Time) {
 	if d.opts.Delay == nil {
 		return
 	}
-	wait := d.opts.Delay(bytes, synced) - (account.Now() - start)
+	wait := d.opts.Delay(bytes, synced) - time.Since(start)
 	if wait <= 0 {
 		return
 	}
+	began := d.beginSync()
 	time.Sleep(wait)
-	d.busyUntil = account.Now()
+	d.endSync(began, wait)
 	if synced {
 		d.stats.syncNanos.Add(int64(wait))
 	}
@@ -229,12 +218,14 @@ func (d *Disk) sync() error {
 	if !d.unsynced {
 		return nil
 	}
-	start := account.Now()
-	if err := d.currentSegment.file.SyncData(); err != nil {
+	start := d.beginSync()
+	err := d.currentSegment.file.SyncData()
+	took := time.Since(start)
+	d.endSync(start, took)
+	if err != nil {
 		return fmt.Errorf("raftlog: sync segment %d: %w", d.currentSegment.num, err)
 	}
-	d.busyUntil = account.Now()
-	d.stats.syncNanos.Add(int64(d.busyUntil - start))
+	d.stats.syncNanos.Add(int64(took))
 	d.stats.syncs.Add(1)
 	d.unsynced = false
 	d.mu.Lock()
@@ -242,6 +233,26 @@ func (d *Disk) sync() error {
 	d.syncedTo = d.written
 	d.mu.Unlock()
 	return nil
+}
+
+// SyncTime returns for how long the Disk has been syncing, including a sync in progress. The difference of two results is the part of a wait
+// that the device explains.
+func (d *Disk) SyncTime() time.Duration {
+	clock := d.syncClock.Load()
+	if clock&1 == 0 {
+		return time.Duration(clock >> 1)
+	}
+	return time.Duration(clock>>1 + time.Now().UnixNano())
+}
+
+func (d *Disk) beginSync() time.Time {
+	now := time.Now()
+	d.syncClock.Add(-now.UnixNano()<<1 + 1)
+	return now
+}
+
+func (d *Disk) endSync(began time.Time, took time.Duration) {
+	d.syncClock.Add((began.UnixNano()+int64(took))<<1 - 1)
 }
 
 // writeEndFrame ends the log with an empty frame that records everything before it as durable.

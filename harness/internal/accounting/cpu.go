@@ -69,18 +69,18 @@ func (a *Account) isTakenByOthers(n Node) bool {
 }
 
 // starvedFactor is how much longer than its neighbours a starved node makes operations wait, for the same CPU time.
-const starvedFactor = 8
+const starvedFactor = 4
 
 // waitsLongerThanNeighbours reports whether the other nodes on the same CPUs get them much sooner. Other programs would delay all alike.
 func (a *Account) waitsLongerThanNeighbours(n Node, waits map[uint64]time.Duration) bool {
-	var wait, used float64
+	var waitPerCPU, used float64
 	for _, other := range a.Nodes {
-		if other.ID != n.ID && other.Machine == n.Machine && other.MachineCPUs == n.MachineCPUs {
-			// The busiest node has the longest queue. So this one is only starved if it is not that.
-			wait, used = max(wait, float64(waits[other.ID])), max(used, other.UsedCPUs)
+		if other.ID != n.ID && other.Machine == n.Machine && other.MachineCPUs == n.MachineCPUs && other.UsedCPUs > 0 {
+			waitPerCPU, used = max(waitPerCPU, float64(waits[other.ID])/other.UsedCPUs), max(used, other.UsedCPUs)
 		}
 	}
-	return used > 0 && n.UsedCPUs <= 1.25*used && float64(waits[n.ID]) >= starvedFactor*wait
+	isBusiest := n.UsedCPUs > 1.25*used // its queue is longer because it has the clients or the leaders
+	return !isBusiest && float64(waits[n.ID])/n.UsedCPUs >= starvedFactor*waitPerCPU
 }
 
 // headroom returns by which factor the load can grow before the CPUs of a node, of a machine or of the clients are full, and which these

@@ -13,10 +13,10 @@ import (
 // runs less often is metered each time, and so is one that has just had an outlier.
 
 const (
-	samplesPerSecond, sampleBurst = 100, 32
+	samplesPerSecond, sampleBurst = 25, 8
 	maxSamplePeriod               = 1 << 12
 	// staleSample is the age of the last sample from which the next call is metered, whatever the period.
-	staleSample = 200 * time.Millisecond
+	staleSample = 500 * time.Millisecond
 	// mixMemory is the weight of earlier samples against the latest one.
 	mixMemory = 0.95
 	// A call is an outlier if it takes minOutlier, and outlierFactor times as long as the recent ones. All calls of the next outlierWatch
@@ -28,8 +28,8 @@ const (
 type Sampler struct {
 	skip, period atomic.Int32 // calls until the next sample, and between two samples
 	credit       float64      // samples that may be taken at once
-	last         account.Instant
-	watchUntil   account.Instant // 0 unless there was an outlier
+	last         time.Duration
+	watchUntil   time.Duration // like last, a Timing.End
 }
 
 // Take reports whether the next call is metered.
@@ -42,13 +42,10 @@ func (s *Sampler) Take() bool {
 }
 
 // noteSample adapts the period after a metered call.
-func (s *Sampler) noteSample(now account.Instant) {
-	if s.last == 0 {
-		s.credit = sampleBurst
-	}
+func (s *Sampler) noteSample(now time.Duration) {
 	s.credit, s.last = min(s.credit+max(now-s.last, 0).Seconds()*samplesPerSecond, sampleBurst), now
 	switch period := s.period.Load(); {
-	case s.watchUntil != 0 && now < s.watchUntil:
+	case now < s.watchUntil && s.watchUntil-now <= outlierWatch:
 	case s.credit < 1: // an odd step, so that the samples do not keep step with the clients
 		s.period.Store(min(period+period/2+1, maxSamplePeriod))
 	case s.credit == sampleBurst:
@@ -74,8 +71,8 @@ type Timing struct {
 	Backlog time.Duration
 	// LockWait is the known part of Took if the call was not metered.
 	LockWait time.Duration
-	Node     uint64 // of its client
-	End      account.Instant
+	Node     uint64        // of its client
+	End      time.Duration // since 1970; a step of the clock only changes when the next sample is taken
 }
 
 // A sampledAccount is the account of a statement.
@@ -114,7 +111,7 @@ func (a *sampledAccount) add(t *Timing) {
 		a.parts, a.unmetered = a.parts.Add(account.Locks, a.likelyLeaseholder(), locked), a.unmetered+t.Took-locked
 	default:
 		a.unmetered += t.Took
-		if t.End-a.last > staleSample {
+		if (t.End - a.last).Abs() > staleSample {
 			a.meterAll()
 		}
 	}
