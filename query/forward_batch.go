@@ -157,7 +157,7 @@ func (f *forwarding) sendBatch(ctx context.Context, target forward.Target, steps
 	o.activity.MarkActive(steps[0].SQL, s.settings.Now(), began)
 	ctx, _ = o.metered(ctx)
 	o.startAccount(began)
-	if s.engine.statements.IsBatchMetered() {
+	if s.engine.statements.IsBatchMetered(o.account.began) {
 		o.startMeter()
 	}
 	reply := f.sendWork(ctx, target, steps, nil, f.drawn)

@@ -28,14 +28,15 @@ type sessionAccount struct {
 	entry     *monitor.StatementCount // of the running statement, or else the last one; may be nil
 	timing    monitor.Timing          // of that
 	omitted   time.Duration           // of its time
+	began     int64                   // of that, like arrival
 	partsRoom account.Parts
 	isMetered bool // the meter runs
 	isTail    bool // it does so for the transfer of the last statement's rows
 	tailBegan time.Time
 
-	arrival *int64    // see NoteArrivals; nil if no server reports its requests
-	counted int64     // the last arrival whose backlog is in the account
-	parsed  time.Time // when the first Parse since the last statement began, if it is in a request with a backlog
+	arrival *int64 // see NoteArrivals; nil if no server reports its requests
+	counted int64  // the last arrival whose backlog is in the account
+	parsed  int64  // when the first Parse since the last statement began, if it is in a request with a backlog
 }
 
 // metered returns the context in which the next statement is measured, and the meter of its cost.
@@ -78,22 +79,23 @@ func (o *observedSession) isOutermost(depth int) bool {
 
 // noteParse precedes the preparation of a statement, which is work and no wait in the socket.
 func (a *sessionAccount) noteParse() {
-	if a.arrival != nil && *a.arrival != a.counted && a.parsed.UnixNano() < *a.arrival {
-		a.parsed = time.Now()
+	if a.arrival != nil && *a.arrival != a.counted && a.parsed < *a.arrival {
+		a.parsed = time.Now().UnixNano()
 	}
 }
 
-// takeBacklog returns how long the request has waited in the socket before work that begins now, unless earlier work has counted that.
-func (a *sessionAccount) takeBacklog(now time.Time) time.Duration {
+// takeBacklog returns how long the request has waited in the socket before the work that has begun, unless earlier work has counted that.
+func (a *sessionAccount) takeBacklog() time.Duration {
 	if a.arrival == nil || *a.arrival == a.counted {
 		return 0
 	}
 	a.counted = *a.arrival
-	if a.parsed.UnixNano() >= a.counted {
-		now = a.parsed
+	read := a.began
+	if a.parsed >= a.counted {
+		read = a.parsed
 	}
 	// A client that sends ahead waits for the session, and not for a CPU.
-	return time.Duration(max(0, now.UnixNano()-max(a.counted, int64(a.timing.End))))
+	return time.Duration(max(0, read-max(a.counted, a.timing.End)))
 }
 
 // startAccount precedes work for the client that begins now. metered must have been called.
@@ -103,7 +105,8 @@ func (o *observedSession) startAccount(now time.Time) {
 	}
 	o.session.EndRequest()
 	a := &o.account
-	a.timing.Backlog, a.omitted = a.timing.Backlog+a.takeBacklog(now), 0
+	a.began = now.UnixNano()
+	a.timing.Backlog, a.omitted = a.timing.Backlog+a.takeBacklog(), 0
 }
 
 // startStatement is startAccount for a statement, whose entry is not known yet.
@@ -116,11 +119,17 @@ func (o *observedSession) startStatement(now time.Time) {
 
 // chooseMetering finds the entry of a client's statement that is scanned, and meters the statement if it is a sample.
 func (o *observedSession) chooseMetering(st *statement) {
-	if s, a := o.session, &o.account; st.kind == byClient && o.isOutermost(1) {
+	s, a := o.session, &o.account
+	if st.kind != byClient || !o.isOutermost(1) {
+		return
+	}
+	if p := st.preparedStmt; p != nil && p.entry.IsOf(s.identity.Login) {
+		a.entry = p.entry
+	} else {
 		a.entry, o.key = s.engine.statements.Find(s.identity.Login, s.Client.Database, st.scan, o.key)
-		if a.entry.IsMetered() || o.meter.outer != nil {
-			o.startMeter()
-		}
+	}
+	if a.entry.IsMetered(a.began) || o.meter.outer != nil {
+		o.startMeter()
 	}
 }
 
@@ -148,7 +157,7 @@ func (o *observedSession) stopAccount(took time.Duration, now time.Time) *monito
 	}
 	a, m := &o.account, o.meter
 	t := &a.timing
-	t.Parts, t.Took, t.Node, t.End = nil, took-a.omitted, m.time.Node(), time.Duration(now.UnixNano())
+	t.Parts, t.Took, t.Node, t.End = nil, took-a.omitted, m.time.Node(), now.UnixNano()
 	if a.isMetered {
 		a.isMetered = false
 		m.SetAccount(nil)

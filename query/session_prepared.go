@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/ddl"
+	"github.com/phantomdb/phantomdb/query/internal/monitor"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -47,7 +48,8 @@ type Prepared struct {
 	shown      string    // the query string of its PREPARE, empty if it comes from the protocol
 	since      time.Time // when it got its name
 	runs       int64
-	kept       *keptPlan // nil until it has run twice
+	kept       *keptPlan               // nil until it has run twice
+	entry      *monitor.StatementCount // in pg_stat_statements; nil before its first run
 }
 
 // Prepare parses and binds a statement without running it. declared are the types of the first

@@ -89,6 +89,9 @@ func (o *observedSession) countCall(st *statement, took time.Duration, cost clus
 	}
 	t.LockWait = cost.LockWait
 	o.account.entry, o.key = s.engine.statements.Count(&call, o.account.entry, o.key)
+	if p := st.preparedStmt; p != nil && p.entry != o.account.entry {
+		p.entry = o.account.entry
+	}
 }
 
 // countTransactionEnd counts a commit or a rollback, by the outcome of the statement that has ended a transaction.

@@ -169,13 +169,15 @@ func (d *Disk) simulateDelay(bytes int, synced bool, start time.Time) {
 	if d.opts.Delay == nil {
 		return
 	}
-	wait := d.opts.Delay(bytes, synced) - time.Since(start)
+	delay := d.opts.Delay(bytes, synced)
+	wait := delay - time.Since(start)
 	if wait <= 0 {
 		return
 	}
-	began := d.beginSync()
+	end := start.UnixNano() + int64(delay)
+	d.beginSync(end - int64(wait))
 	time.Sleep(wait)
-	d.endSync(began, wait)
+	d.endSync(end)
 	if synced {
 		d.stats.syncNanos.Add(int64(wait))
 	}
@@ -218,10 +220,12 @@ func (d *Disk) sync() error {
 	if !d.unsynced {
 		return nil
 	}
-	start := d.beginSync()
+	start := time.Now()
+	began := start.UnixNano()
+	d.beginSync(began)
 	err := d.currentSegment.file.SyncData()
 	took := time.Since(start)
-	d.endSync(start, took)
+	d.endSync(began + int64(took))
 	if err != nil {
 		return fmt.Errorf("raftlog: sync segment %d: %w", d.currentSegment.num, err)
 	}
@@ -245,15 +249,9 @@ func (d *Disk) SyncTime() time.Duration {
 	return time.Duration(clock>>1 + time.Now().UnixNano())
 }
 
-func (d *Disk) beginSync() time.Time {
-	now := time.Now()
-	d.syncClock.Add(-now.UnixNano()<<1 + 1)
-	return now
-}
-
-func (d *Disk) endSync(began time.Time, took time.Duration) {
-	d.syncClock.Add((began.UnixNano()+int64(took))<<1 - 1)
-}
+// beginSync and endSync take nanoseconds since 1970.
+func (d *Disk) beginSync(at int64) { d.syncClock.Add(-at<<1 + 1) }
+func (d *Disk) endSync(at int64)   { d.syncClock.Add(at<<1 - 1) }
 
 // writeEndFrame ends the log with an empty frame that records everything before it as durable.
 // Damage to the last writes can then be distinguished from a torn end. It writes nothing if the log is empty or the Disk

@@ -31,7 +31,11 @@ func (s *Sim) Call(ctx context.Context, to NodeID, svc string, req []byte) ([]by
 		req = slices.Clone(req)
 	}
 	if !atomicptr.Load(&r.out.state).direct || !atomicptr.Load(&r.back.state).direct {
-		return s.callOverLink(ctx, r, dest, svc, req)
+		meter := account.Of(ctx)
+		if meter != nil {
+			defer meter.Begin().EndAt(account.OtherNodes, uint64(to))
+		}
+		return s.callOverLink(ctx, meter, r, dest, svc, req)
 	}
 	calls := atomicptr.Load(r.callEpoch).ctx
 	s.countCall(dest, requestBytes(svc, req))
@@ -78,8 +82,9 @@ func (s *Sim) serve(ctx context.Context, caller *account.Meter, from *Sim, svc s
 	}
 	handlerCtx := handlerContext{Context: ctx, nodes: [2]context.Context{s.ctx, from.ctx}}
 	defer handlerCtx.cancel()
-	wait := caller.Begin()
+	var wait account.Wait
 	if caller != nil {
+		wait = caller.Begin()
 		if handlerCtx.meter, _ = s.meters.Get().(*account.Meter); handlerCtx.meter == nil {
 			handlerCtx.meter = newHandlerMeter(context.Background(), s.id) //nolint:contextcheck // only handlerCtx hands it out
 		}
@@ -110,14 +115,13 @@ type callResult struct {
 
 // callOverLink performs a call over links with delays or faults. It uses a goroutine: a request in
 // transit arrives even if the caller gives up, and its response is then dropped.
-func (s *Sim) callOverLink(ctx context.Context, r route, dest *Sim, svc string, req []byte) ([]byte, error) {
+func (s *Sim) callOverLink(ctx context.Context, meter *account.Meter, r route, dest *Sim, svc string, req []byte) ([]byte, error) {
 	if !s.tryEnter() {
 		return nil, fmt.Errorf("%w: node %d", ErrClosed, s.id)
 	}
-	defer account.Begin(ctx).EndAt(account.OtherNodes, uint64(dest.id))
 	done, epoch := make(chan callResult, 1), atomicptr.Load(r.callEpoch).ctx
 	s.wg.Go(func() {
-		data, err := s.roundTrip(ctx, epoch, r, dest, svc, req)
+		data, err := s.roundTrip(ctx, epoch, meter, r, dest, svc, req)
 		done <- callResult{data: data, err: err}
 	})
 	s.exit()
@@ -133,7 +137,7 @@ func (s *Sim) callOverLink(ctx context.Context, r route, dest *Sim, svc string, 
 
 // roundTrip transmits a request, runs its handler and transmits the response. It gives up when
 // epoch, the context of a callEpoch, ends.
-func (s *Sim) roundTrip(ctx, epoch context.Context, r route, dest *Sim, svc string, req []byte) ([]byte, error) {
+func (s *Sim) roundTrip(ctx, epoch context.Context, meter *account.Meter, r route, dest *Sim, svc string, req []byte) ([]byte, error) {
 	bytes, stamp := requestBytes(svc, req), s.stamp()
 	s.out[Calls].count(1, bytes)
 	if err := r.out.transmit(ctx, epoch, dest, Calls, bytes); err != nil {
@@ -141,7 +145,7 @@ func (s *Sim) roundTrip(ctx, epoch context.Context, r route, dest *Sim, svc stri
 	}
 	dest.in[Calls].count(1, bytes)
 	dest.observeStamp(stamp)
-	data, err := s.serveRemote(ctx, epoch, r, dest, svc, req)
+	data, err := s.serveRemote(ctx, epoch, meter, r, dest, svc, req)
 	if errors.Is(err, ErrUnreachable) {
 		return nil, callError(r.out.to, svc, fmt.Errorf("%w: node %d closed", ErrBroken, dest.id))
 	}
@@ -160,7 +164,7 @@ func (s *Sim) roundTrip(ctx, epoch context.Context, r route, dest *Sim, svc stri
 
 // serveRemote runs the handler with a context that learns of the end of the caller's context one
 // delay later.
-func (s *Sim) serveRemote(ctx, epoch context.Context, r route, dest *Sim, svc string, req []byte) ([]byte, error) {
+func (s *Sim) serveRemote(ctx, epoch context.Context, meter *account.Meter, r route, dest *Sim, svc string, req []byte) ([]byte, error) {
 	remoteCtx, cancel := context.WithCancel(epoch)
 	defer cancel()
 	delay := atomicptr.Load(&r.out.state).Delay
@@ -173,7 +177,7 @@ func (s *Sim) serveRemote(ctx, epoch context.Context, r route, dest *Sim, svc st
 		sleepContext(remoteCtx, delay)
 		cancel()
 	})()
-	return dest.serve(remoteCtx, account.Of(ctx), s, svc, req)
+	return dest.serve(remoteCtx, meter, s, svc, req)
 }
 
 // sleepContext waits for d or until ctx ends. It returns true if it waited for d.

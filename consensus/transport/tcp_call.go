@@ -60,7 +60,10 @@ func (t *TCP) Call(ctx context.Context, to NodeID, svc string, req []byte) ([]by
 		return t.callSelf(ctx, svc, req)
 	}
 	meter := account.Of(ctx)
-	wait := meter.Begin()
+	var wait account.Wait
+	if meter != nil {
+		wait = meter.Begin()
+	}
 	calls := t.peer(to).calls
 	s, err := calls.session(ctx)
 	if err != nil {
@@ -68,7 +71,10 @@ func (t *TCP) Call(ctx context.Context, to NodeID, svc string, req []byte) ([]by
 		return nil, callError(to, svc, err)
 	}
 	result := s.call(ctx, svc, req, meter.FollowsCalls())
-	data, err := calls.endWait(wait, result)
+	data, err := result.data, result.err
+	if meter != nil || result.isMetered {
+		data, err = calls.endWait(wait, result)
+	}
 	if err != nil {
 		var remote *RemoteError
 		if errors.As(err, &remote) {

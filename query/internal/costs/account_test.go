@@ -69,6 +69,7 @@ func (s *accountedSession) copyIn(pause time.Duration) {
 // "log_sync 1".
 func (c *testCluster) sharesOf(work func()) map[string]float64 {
 	engine := c.nodes[len(c.nodes)-1].Engine()
+	time.Sleep(time.Second) // virtual time: the next call of each statement is a sample
 	before, began := engine.Account(), time.Now()
 	work()
 	took, shares := time.Since(began), map[string]float64{}
@@ -177,7 +178,7 @@ func TestAccountHasLocksSleepAndClients(t *testing.T) {
 		} {
 			holder.run("begin isolation level read committed; " + holds)
 			released := make(chan error, 1)
-			time.AfterFunc(3*time.Second, func() { released <- holder.Exec(t.Context(), "commit").Close() })
+			time.AfterFunc(4*time.Second, func() { released <- holder.Exec(t.Context(), "commit").Close() })
 			requireAccount(t, waits, "locks", c.sharesOf(func() { s.run(waits) }))
 			require.NoError(t, <-released)
 		}

@@ -8,14 +8,13 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/account"
 )
 
-// To follow a call through the nodes adds about a twentieth to the instructions of a short statement. So only about samplesPerSecond calls
-// of each statement are metered. The time of the others is known, and is divided like that of the recent metered ones. A statement that
+// To follow a call through the nodes adds about a twentieth to the instructions of a short statement. So one call of each statement is
+// metered in each sampleInterval. The time of the others is known, and is divided like that of the recent metered ones. A statement that
 // runs less often is metered each time, and so is one that has just had an outlier.
 
 const (
-	samplesPerSecond, sampleBurst = 25, 8
-	maxSamplePeriod               = 1 << 12
-	// staleSample is the age of the last sample from which the next call is metered, whatever the period.
+	sampleInterval = 25 * time.Millisecond
+	// staleSample is the time since the end of an interval from which the next call is metered, however many there were before.
 	staleSample = 500 * time.Millisecond
 	// mixMemory is the weight of earlier samples against the latest one.
 	mixMemory = 0.95
@@ -24,42 +23,34 @@ const (
 	minOutlier, outlierFactor, outlierWatch = 20 * time.Millisecond, 8, 3 * time.Second
 )
 
-// A Sampler chooses the calls that are metered. Take is safe for concurrent use, and the owner's lock guards the other methods.
-type Sampler struct {
-	skip, period atomic.Int32 // calls until the next sample, and between two samples
-	credit       float64      // samples that may be taken at once
-	last         time.Duration
-	watchUntil   time.Duration // like last, a Timing.End
+// A sampler chooses the calls that are metered. Its times are nanoseconds since 1970: a step of the clock only moves one sample. It is safe
+// for concurrent use, and a race only adds a sample or skips one.
+type sampler struct {
+	due        atomic.Int64 // the end of the interval
+	watchUntil atomic.Int64
+	calls      atomic.Int32 // in the interval
+	skipped    atomic.Int32 // since its end
 }
 
-// Take reports whether the next call is metered.
-func (s *Sampler) Take() bool {
-	if s.skip.Add(-1) >= 0 {
+// take reports whether a call that begins now is metered. The first call after an interval is often the first of a burst, which meets no
+// queue. So it skips a random number of calls, up to those of the interval.
+func (s *sampler) take(now int64) bool {
+	early := time.Duration(s.due.Load() - now)
+	if watch := time.Duration(s.watchUntil.Load() - now); watch > 0 && watch <= 2*outlierWatch {
+		return true
+	}
+	if early > 0 && early <= 2*sampleInterval {
+		s.calls.Add(1)
 		return false
 	}
-	s.skip.Store(s.period.Load())
-	return true
-}
-
-// noteSample adapts the period after a metered call.
-func (s *Sampler) noteSample(now time.Duration) {
-	s.credit, s.last = min(s.credit+max(now-s.last, 0).Seconds()*samplesPerSecond, sampleBurst), now
-	switch period := s.period.Load(); {
-	case now < s.watchUntil && s.watchUntil-now <= outlierWatch:
-	case s.credit < 1: // an odd step, so that the samples do not keep step with the clients
-		s.period.Store(min(period+period/2+1, maxSamplePeriod))
-	case s.credit == sampleBurst:
-		s.period.Store(period / 2)
-		s.credit--
-	default:
-		s.credit--
+	random := uint64(s.due.Load()) * 0x9e3779b97f4a7c15 >> 32 // the same for all calls after an interval
+	if early.Abs() < staleSample && uint64(s.skipped.Add(1)) <= random%uint64(s.calls.Load()+1) {
+		return false
 	}
-}
-
-// meterAll makes the next calls samples.
-func (s *Sampler) meterAll() {
-	s.period.Store(0)
-	s.skip.Store(0)
+	s.calls.Store(0)
+	s.skipped.Store(0)
+	s.due.Store(now + int64(sampleInterval))
+	return true
 }
 
 // A Timing is the time of a call, or of work that completes one.
@@ -71,50 +62,50 @@ type Timing struct {
 	Backlog time.Duration
 	// LockWait is the known part of Took if the call was not metered.
 	LockWait time.Duration
-	Node     uint64        // of its client
-	End      time.Duration // since 1970; a step of the clock only changes when the next sample is taken
+	Node     uint64 // of its client
+	End      int64  // nanoseconds since 1970
 }
 
 // A sampledAccount is the account of a statement.
 type sampledAccount struct {
-	Sampler
+	sampler
 	parts account.Parts
 	// mix has the recent samples, and samples their weight.
 	mix     account.Parts
 	samples float64
-	// unmetered and backlog are yet to be added to parts.
-	unmetered, backlog time.Duration
-	node               uint64
+	// These are yet to be added to parts. The unmetered outliers wait for a metered one.
+	unmetered, outliers, backlog time.Duration
+	node                         uint64
 }
 
 func (a *sampledAccount) add(t *Timing) {
 	a.backlog, a.node = a.backlog+t.Backlog, t.Node
-	isOutlier := t.Took >= minOutlier && a.samples > 0 && float64(t.Took) >= outlierFactor*float64(a.mix.Total())/a.samples
-	if isOutlier {
-		a.watchUntil = t.End + outlierWatch
-		a.meterAll()
+	isOutlier := t.Took >= minOutlier && float64(t.Took)*a.samples >= outlierFactor*float64(a.mix.Total())
+	if isOutlier && a.samples > 0 {
+		a.watchUntil.Store(t.End + int64(outlierWatch))
 	}
 	switch {
-	case t.Parts != nil:
-		a.parts = a.parts.AddAll(t.Parts)
-		if isOutlier { // the unmetered calls before it were not like it
-			a.settle()
-		}
-		for i := range a.mix {
-			a.mix[i].Time = time.Duration(float64(a.mix[i].Time) * mixMemory)
-		}
-		a.mix, a.samples = a.mix.AddAll(t.Parts), a.samples*mixMemory+1
-		a.settle()
-		a.noteSample(t.End)
-	case isOutlier:
+	case t.Parts == nil && isOutlier:
 		locked := min(t.LockWait, t.Took)
-		a.parts, a.unmetered = a.parts.Add(account.Locks, a.likelyLeaseholder(), locked), a.unmetered+t.Took-locked
-	default:
+		a.parts, a.outliers = a.parts.Add(account.Locks, a.likelyLeaseholder(), locked), a.outliers+t.Took-locked
+	case t.Parts == nil:
 		a.unmetered += t.Took
-		if (t.End - a.last).Abs() > staleSample {
-			a.meterAll()
-		}
+	case isOutlier && a.samples > 0: // the usual calls are not like it, so it does not join the mix at once
+		a.parts, a.outliers = a.parts.AddScaled(t.Parts, float64(t.Took+a.outliers)/float64(t.Took)), 0
+		a.divideUnmetered()
+		a.addSample(t.Parts)
+	default:
+		a.parts = a.parts.AddAll(t.Parts)
+		a.addSample(t.Parts)
+		a.divideUnmetered()
 	}
+}
+
+func (a *sampledAccount) addSample(parts account.Parts) {
+	for i := range a.mix {
+		a.mix[i].Time = time.Duration(float64(a.mix[i].Time) * mixMemory)
+	}
+	a.mix, a.samples = a.mix.AddAll(parts), a.samples*mixMemory+1
 }
 
 // likelyLeaseholder returns the other node that has most of the recent time, or this one.
@@ -128,13 +119,19 @@ func (a *sampledAccount) likelyLeaseholder() uint64 {
 	return cmp.Or(most.Node, a.node)
 }
 
-// settle divides the unmetered time, and returns all parts.
-func (a *sampledAccount) settle() account.Parts {
+func (a *sampledAccount) divideUnmetered() {
 	if total := a.mix.Total(); total > 0 {
 		a.parts = a.parts.AddScaled(a.mix, float64(a.unmetered)/float64(total))
 	} else {
 		a.parts = a.parts.Add(account.Running, a.node, a.unmetered)
 	}
-	a.parts, a.unmetered, a.backlog = a.parts.Add(account.CPUWait, a.node, a.backlog), 0, 0
+	a.unmetered = 0
+}
+
+// settle adds all that is pending to the parts, and returns them.
+func (a *sampledAccount) settle() account.Parts {
+	a.unmetered, a.outliers = a.unmetered+a.outliers, 0
+	a.divideUnmetered()
+	a.parts, a.backlog = a.parts.Add(account.CPUWait, a.node, a.backlog), 0
 	return a.parts
 }

@@ -24,11 +24,14 @@ type StatementTime struct {
 	Parts    account.Parts
 }
 
-// IsMetered reports whether the next call of a statement is metered. A statement without an entry is.
-func (o *StatementCount) IsMetered() bool { return o == nil || o.account.Take() }
+// IsMetered reports whether a call that begins at a time, in nanoseconds since 1970, is metered. That of a statement without an entry is.
+func (o *StatementCount) IsMetered(now int64) bool { return o == nil || o.account.take(now) }
 
-// IsBatchMetered reports whether the next forwarded batch is metered.
-func (c *Statements) IsBatchMetered() bool { return c.batches.IsMetered() }
+// IsOf reports whether an entry, which may be nil, is that of a login.
+func (o *StatementCount) IsOf(login uint32) bool { return o != nil && o.Login == login }
+
+// IsBatchMetered is IsMetered for a forwarded batch.
+func (c *Statements) IsBatchMetered(now int64) bool { return c.batches.IsMetered(now) }
 
 // NoteBatch follows a batch that has asked IsBatchMetered. Its statements get its time.
 func (c *Statements) NoteBatch(t *Timing) { c.batches.addTime(t) }
