@@ -118,25 +118,24 @@ func (s *Session) ForwardPipeline(ctx context.Context, n int, statements iter.Se
 
 // forwardSteps forwards a batch if it can and should, and reports whether it has.
 func (f *forwarding) forwardSteps(ctx context.Context, all iter.Seq[workStep]) bool {
-	s := f.session
-	steps, target := f.locateSteps(ctx, all)
-	if target.Verdict != forward.Leave {
-		return false
+	s, o, began := f.session, &f.session.observed, time.Now()
+	ctx, _ = o.metered(ctx)
+	o.startAccount(began)
+	if s.engine.statements.IsBatchMetered(o.account.began) {
+		o.startMeter()
 	}
-	sent := make([]forward.Step, len(steps))
-	for i := range steps {
-		sent[i] = steps[i].Step
-		target.Statement = forward.ExtendStatement(target.Statement, steps[i].text(&s.running.scan))
-	}
-	if s.engine.hints.IsPaused(target.Statement) {
-		return false
-	}
-	reply, timing := f.sendBatch(ctx, target, sent)
-	if reply == nil || len(reply.Results) == 0 {
-		s.engine.statements.AddTime(nil, &timing)
-	}
+	steps, reply := f.sendSteps(ctx, all)
+	now := time.Now()
 	if reply == nil {
+		o.carryToNext(now.Sub(began))
 		return false
+	}
+	timing := *o.stopAccount(now.Sub(began), now)
+	o.finishAccount(false)
+	timing.Parts = slices.Clone(timing.Parts)
+	s.engine.statements.NoteBatch(&timing)
+	if len(reply.Results) == 0 {
+		s.engine.statements.AddTime(nil, &timing)
 	}
 	s.observed.transaction++
 	done := len(reply.Results)
@@ -151,22 +150,23 @@ func (f *forwarding) forwardSteps(ctx context.Context, all iter.Seq[workStep]) b
 	return true
 }
 
-// sendBatch is sendWork for a batch, with its timing.
-func (f *forwarding) sendBatch(ctx context.Context, target forward.Target, steps []forward.Step) (*forward.Reply, monitor.Timing) {
-	s, o, began := f.session, &f.session.observed, time.Now()
-	o.activity.MarkActive(steps[0].SQL, s.settings.Now(), began)
-	ctx, _ = o.metered(ctx)
-	o.startAccount(began)
-	if s.engine.statements.IsBatchMetered(o.account.began) {
-		o.startMeter()
+// sendSteps sends a batch to its leaseholder. The reply is nil if the batch is to run here.
+func (f *forwarding) sendSteps(ctx context.Context, all iter.Seq[workStep]) ([]workStep, *forward.Reply) {
+	s := f.session
+	steps, target := f.locateSteps(ctx, all)
+	if target.Verdict != forward.Leave {
+		return nil, nil
 	}
-	reply := f.sendWork(ctx, target, steps, nil, f.drawn)
-	now := time.Now()
-	timing := *o.stopAccount(now.Sub(began), now)
-	o.finishAccount(false)
-	timing.Parts = slices.Clone(timing.Parts)
-	s.engine.statements.NoteBatch(&timing)
-	return reply, timing
+	sent := make([]forward.Step, len(steps))
+	for i := range steps {
+		sent[i] = steps[i].Step
+		target.Statement = forward.ExtendStatement(target.Statement, steps[i].text(&s.running.scan))
+	}
+	if s.engine.hints.IsPaused(target.Statement) {
+		return nil, nil
+	}
+	s.observed.activity.MarkActive(sent[0].SQL, s.settings.Now(), time.Now())
+	return steps, f.sendWork(ctx, target, sent, nil, f.drawn)
 }
 
 // text returns the text of a step without its constants. It is valid until scan is used again.

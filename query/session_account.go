@@ -106,7 +106,7 @@ func (o *observedSession) startAccount(now time.Time) {
 	o.session.EndRequest()
 	a := &o.account
 	a.began = now.UnixNano()
-	a.timing.Backlog, a.omitted = a.timing.Backlog+a.takeBacklog(), 0
+	a.timing.Backlog += a.takeBacklog()
 }
 
 // startStatement is startAccount for a statement, whose entry is not known yet.
@@ -171,7 +171,7 @@ func (o *observedSession) stopAccount(took time.Duration, now time.Time) *monito
 // finishAccount follows the use of stopAccount's result. hasRest says that rows are yet to be transferred, which is then metered.
 func (o *observedSession) finishAccount(hasRest bool) {
 	a := &o.account
-	a.timing.Backlog, a.timing.LockWait = 0, 0
+	a.timing.Backlog, a.timing.LockWait, a.omitted = 0, 0, 0
 	if hasRest && a.arrival != nil { // other callers may do anything before they ask for the rows
 		a.isTail, a.tailBegan = true, time.Now()
 		o.startMeter()
@@ -187,10 +187,13 @@ func (r *Result) takesTimeToTransfer() bool {
 // omitFromAccount takes the time since an instant out of the running statement's account.
 func (o *observedSession) omitFromAccount(since time.Time) { o.account.omitted += time.Since(since) }
 
+// carryToNext replaces stopAccount for work that prepares the next statement. That gets its time, and its waits if it is metered.
+func (o *observedSession) carryToNext(took time.Duration) { o.account.omitted -= took }
+
 // endTail adds the transfer of the last statement's rows to its account.
 func (o *observedSession) endTail() {
 	a, now := &o.account, time.Now()
-	a.isTail, a.omitted = false, 0
+	a.isTail = false
 	o.session.engine.statements.AddTime(a.entry, o.stopAccount(now.Sub(a.tailBegan), now))
 	o.finishAccount(false)
 }

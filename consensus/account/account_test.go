@@ -9,11 +9,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/phantomdb/phantomdb/harness"
 )
-
-func TestMain(m *testing.M) { harness.Main(m) }
 
 const ms = time.Millisecond
 

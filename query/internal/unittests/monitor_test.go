@@ -8,14 +8,14 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/internal/monitor"
-	"github.com/phantomdb/phantomdb/query/parse"
+	sqlparse "github.com/phantomdb/phantomdb/query/parse"
 )
 
 // A callCounter counts calls of one statement, and gives the parts only of those that are chosen as samples.
 type callCounter struct {
 	monitor.Statements
 	entry   *monitor.StatementCount
-	scan    parse.Scanner
+	scan    sqlparse.Scanner
 	now     int64
 	metered int
 	truth   account.Parts
