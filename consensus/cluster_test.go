@@ -155,9 +155,6 @@ func (c *cluster) start(i int) {
 			return kv.New(kv.Options{FS: fs, Dir: fs.PathJoin(dir, "kv", fmt.Sprint(g))})
 		},
 	}
-	if os.Getenv("PHANTOM_PROFILE") != "" { // as in a node, followers then report their syncs for the account
-		o.HealthChecks = func() bool { return true }
-	}
 	if c.opts.options != nil {
 		c.opts.options(&o)
 	}

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -31,7 +32,7 @@ type barrierRound struct {
 	at       hlc.Timestamp // the latest read timestamp
 	earliest hlc.Timestamp // of the transactions, for CheckBegunInTime
 	isSent   bool
-	isShared bool
+	joined   *account.Meter // of a read that has joined; nil if none of them is metered
 
 	ended    chan struct{}
 	barriers []protocol.ReadBarrier // by shard; set before ended is closed, unless one is missing
@@ -45,7 +46,7 @@ type barrierRounds struct {
 }
 
 // join returns a round that covers a read. If it is new, the caller must run it. ahead is then the latest other one, or nil.
-func (b *barrierRounds) join(shards []shardAt, v protocol.ReadView) (round, ahead *barrierRound, isNew bool) {
+func (b *barrierRounds) join(shards []shardAt, v protocol.ReadView, meter *account.Meter) (round, ahead *barrierRound, isNew bool) {
 	began := max(v.Txn.Start, v.At)
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -56,7 +57,7 @@ func (b *barrierRounds) join(shards []shardAt, v protocol.ReadView) (round, ahea
 			ahead = r
 		default:
 			r.at, r.earliest = max(r.at, v.At), min(r.earliest, began)
-			r.isShared = true
+			r.joined = cmp.Or(r.joined, meter)
 			return r, nil, false
 		}
 	}
@@ -81,12 +82,13 @@ func (b *barrierRounds) end(r *barrierRound) {
 
 // sharedBarriers returns a barrier of each shard for a read, or nil if one cannot be had at once.
 func (c *Client) sharedBarriers(ctx context.Context, shards []shardAt, v protocol.ReadView) []protocol.ReadBarrier {
-	r, ahead, isNew := c.shared.barriers.join(shards, v)
+	own := account.Of(ctx)
+	r, ahead, isNew := c.shared.barriers.join(shards, v, own)
 	if !isNew {
 		sometimes("reads share a round of barriers")
 		meter := cluster.MeterOf(ctx)
 		meter.Add(meter.Cost(), cluster.Cost{RoundTrips: 1})
-		wait := account.Begin(ctx)
+		wait := own.Begin()
 		select {
 		case <-r.ended:
 			wait.EndLike(r.parts)
@@ -106,10 +108,17 @@ func (c *Client) sharedBarriers(ctx context.Context, shards []shardAt, v protoco
 		timer.Stop()
 	}
 	c.shared.barriers.seal(r)
-	if r.isShared {
-		stop := account.Of(ctx).Measure()
+	if r.joined != nil {
+		var stop func() account.Parts
+		ctx, stop = account.Share(ctx, r.joined)
 		defer func() { r.parts = stop() }()
 	}
+	return c.sendRound(ctx, r)
+}
+
+// sendRound asks the leaseholders for the barriers of a round.
+func (c *Client) sendRound(ctx context.Context, r *barrierRound) []protocol.ReadBarrier {
+	shards := r.shards
 	var nodes []NodeID
 	for _, s := range shards {
 		if !slices.Contains(nodes, s.node) {

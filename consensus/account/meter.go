@@ -161,6 +161,18 @@ func (m *Meter) Measure() (stop func() Parts) {
 	}
 }
 
+// Share meters work for which other requests wait, even if its own request has no meter. The work runs in the returned context. stop adds its
+// parts to the meter of ctx, and returns them for Wait.EndLike. The meter is like that of one of the waiting requests.
+func Share(ctx context.Context, like *Meter) (_ context.Context, stop func() Parts) {
+	m, began := NewMeter(ctx, like.node), Now()
+	m.followsCalls.Store(like.FollowsCalls())
+	return m.Context(), func() Parts {
+		parts := m.Stop(Now()-began, nil)
+		Of(ctx).AddParts(parts)
+		return parts
+	}
+}
+
 func (m *Meter) snapshot() Parts {
 	m.mu.Lock()
 	defer m.mu.Unlock()

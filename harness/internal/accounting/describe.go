@@ -96,7 +96,7 @@ func (b *Bottleneck) words() (summary, next string) {
 		return "Operations wait for a clock" + on + ": in commit wait, for clocks that differ, or in pg_sleep.", "Synchronize the clocks of the nodes, or sleep less."
 	case KindClients:
 		return "Most time passes outside the server: in the round trips between the clients and it.",
-			"Send fewer and larger requests, or move the clients closer to the server. More clients would get more done."
+			"Send fewer and larger requests, or move the clients closer to the server."
 	}
 	return "No part of the time stands out.", "No single change would gain much. Begin with the largest part."
 }

@@ -1,6 +1,7 @@
 package accounting
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -36,7 +37,7 @@ type Bottleneck struct {
 	Share float64
 	// Nodes have caused nearly all of it. It is empty for PostgreSQL and for KindClients.
 	Nodes []uint64
-	// Statement has more of it than any other, namely StatementShare. It is "" if it is unknown.
+	// Statement has more of it than any other, namely StatementShare of the time whose statement is known. It is "" if it is unknown.
 	Statement      string
 	StatementShare float64
 	// Gain is the factor by which a closed loop gets faster if the part is halved. Limit names the resource that bounds it, if one does.
@@ -65,11 +66,10 @@ func (a *Account) Judge() *Bottleneck {
 	}
 	b.parts = slices.DeleteFunc(slices.Clone(a.Parts), func(p Part) bool { return kindOf(p) != b.Kind })
 	b.Nodes = mainNodes(b.parts)
-	for _, s := range groupBy(b.parts, func(p Part) string { return p.Statement }) {
-		if s.Key != "" {
-			b.Statement, b.StatementShare = s.Key, s.Share
-			break
-		}
+	named := slices.DeleteFunc(slices.Clone(b.parts), func(p Part) bool { return p.Statement == "" })
+	if len(named) > 0 && (b.Kind != KindClients || total(named) > total(b.parts)/2) { // clients have a statement only for a pause of their script
+		most := groupBy(named, func(p Part) string { return p.Statement })[0]
+		b.Statement, b.StatementShare = most.Key, most.Share
 	}
 	b.Gain = 1 / (1 - b.Share/2)
 	// Half of the CPU time is also twice the room for it, so CPUs do not bound that gain.
@@ -103,21 +103,14 @@ func (a *Account) classifier() func(Part) Kind {
 		causes[0] = KindOtherPrograms
 	}
 	return func(p Part) Kind {
-		switch {
-		case p.State == CPUWait:
-			return orCPU(causes[p.Node])
-		case p.State == Running:
-			return orCPU(works[p.Node])
+		switch p.State {
+		case CPUWait:
+			return cmp.Or(causes[p.Node], KindCPU)
+		case Running:
+			return cmp.Or(works[p.Node], KindCPU)
 		}
 		return kindOfState[p.State]
 	}
-}
-
-func orCPU(k Kind) Kind {
-	if k == "" {
-		return KindCPU
-	}
-	return k
 }
 
 // mainNodes returns the nodes that have caused some parts, by their IDs. It leaves out those with less than a fourth of the first one's time.

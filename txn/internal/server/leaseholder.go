@@ -251,11 +251,9 @@ func (s *Leaseholder) beginRecording(ctx context.Context) (_ context.Context, en
 		return nil, nil, errLeaseEnded
 	}
 	wait.EndLike(s.lastRecording)
-	meter, began := account.NewMeter(ctx, uint64(s.r.Node().ID())), account.Now()
-	return meter.Context(), func() {
-		parts := meter.Stop(account.Now()-began, nil)
-		account.Of(ctx).AddParts(parts)
-		if slices.ContainsFunc(parts, func(p account.Part) bool { return p.State != account.Running }) { // otherwise nothing was left to record
+	ctx, stop := account.Share(ctx, account.NewMeter(ctx, uint64(s.r.Node().ID())))
+	return ctx, func() {
+		if parts := stop(); slices.ContainsFunc(parts, func(p account.Part) bool { return p.State != account.Running }) { // otherwise nothing was left to record
 			s.lastRecording = parts
 		}
 		<-s.recording

@@ -56,7 +56,7 @@ func (s *Leaseholder) evaluate(ctx context.Context, txn id.Txn, keys []string, w
 	}()
 	latest := func(key string) (v mvcc.Version, wrote hlc.Timestamp, err error) {
 		// Older versions matter only if an earlier request may have written one of them.
-		if v, ok, err := s.store.NewestFor(ctx, key, nil); err != nil || ok && !v.By(txn.Key) && (v.TS < txn.Start || w != nil && w.First) {
+		if v, ok, err := s.store.NewestFor(ctx, key, nil); err != nil || (ok && !v.By(txn.Key) && (v.TS < txn.Start || (w != nil && w.First))) {
 			return v, 0, err
 		}
 		if r == nil {

@@ -68,7 +68,7 @@ func (s *Leaseholder) readInstead(ctx context.Context, g *protocol.LockRequest) 
 	if !g.NoWait {
 		var buf [256]byte
 		// Looking first spares the waiters for a hot row the latch of its commit.
-		if v, ok, err := s.store.NewestFor(ctx, g.Key, buf[:0]); err != nil || ok && v.Exists() {
+		if v, ok, err := s.store.NewestFor(ctx, g.Key, buf[:0]); err != nil || (ok && v.Exists()) {
 			return read, err != nil, err
 		}
 	}
