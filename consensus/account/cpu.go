@@ -21,11 +21,14 @@ func runningPart(rest, length time.Duration) time.Duration {
 	}
 	now := Now()
 	cpu, ok := ProcessCPU()
-	if !ok || now < 0 { // virtual time has no relation to CPU time
+	if !ok || isVirtual(now) {
 		return rest
 	}
 	return cpuHistory.claim(now, cpu, rest, length)
 }
+
+// isVirtual reports whether an instant is one of testing/synctest, whose time begins in 2000 and has no relation to CPU time.
+func isVirtual(now Instant) bool { return now < 40*365*24*time.Hour }
 
 // A cpuReading has the CPU time of the process at an instant, and the unexplained time of the intervals that had ended by then.
 type cpuReading struct {
@@ -60,7 +63,7 @@ func (h *history) claim(now Instant, cpu, rest, length time.Duration) time.Durat
 			break
 		}
 	}
-	if n := len(h.readings); n == 0 || now-h.readings[n-1].at >= readingInterval {
+	if n := len(h.readings); n == 0 || (now-h.readings[n-1].at).Abs() >= readingInterval {
 		h.add(now, cpu)
 	}
 	return time.Duration(float64(rest) * min(1, float64(max(cpu-base.cpu, 0))/float64(h.demand-base.demand)))
@@ -71,7 +74,7 @@ func (h *history) mark() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	now := Now()
-	if cpu, ok := ProcessCPU(); ok && now >= 0 {
+	if cpu, ok := ProcessCPU(); ok && !isVirtual(now) {
 		h.add(now, cpu)
 	}
 }
@@ -83,7 +86,7 @@ func (h *history) add(now Instant, cpu time.Duration) {
 		return
 	}
 	gap := func(i int) float64 {
-		return float64(h.readings[i+1].at-h.readings[i-1].at) / float64(now-h.readings[i].at+1)
+		return float64(h.readings[i+1].at-h.readings[i-1].at) / float64((now-h.readings[i].at).Abs()+1)
 	}
 	closest := 1
 	for i := 2; i < len(h.readings)-1; i++ {

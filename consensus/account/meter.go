@@ -7,16 +7,12 @@ import (
 	"time"
 )
 
-// An Instant is a reading of the process's monotonic clock. It is negative in the virtual time of testing/synctest.
+// An Instant is the time since 1970, in which the kernel also stamps what it receives. A step of the clock spoils only the waits that span
+// it, and these cannot exceed their interval.
 type Instant = time.Duration
 
-var origin = time.Now()
-
 // Now returns the present instant.
-func Now() Instant { return time.Since(origin) }
-
-// InstantOf returns the instant of a result of time.Now.
-func InstantOf(t time.Time) Instant { return t.Sub(origin) }
+func Now() Instant { return Instant(time.Now().UnixNano()) }
 
 // A Meter collects the waits of one interval after another, such as the statements of a session.
 type Meter struct {
@@ -256,6 +252,12 @@ func (w Wait) EndDivided(at Instant, known Parts, rest State, node uint64) {
 	if w.meter != nil {
 		w.charge(at-w.began, known, rest, node)
 	}
+}
+
+// EndAsInterval ends a wait for the work that another meter has measured since the wait began, and stops that meter.
+func (w Wait) EndAsInterval(other *Meter) {
+	length := Now() - w.began
+	w.charge(length, other.Stop(length, make(Parts, 0, 4)), OtherNodes, other.node)
 }
 
 // EndLike ends a wait for the work of another request, in the proportions of that work's parts. Without any it is OtherNodes.

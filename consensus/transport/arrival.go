@@ -62,10 +62,8 @@ func (r *arrivalReader) Read(b []byte) (int, error) {
 	if stamp == r.stamp { // TLS had the data already
 		return n, err
 	}
-	now := time.Now()
-	r.stamp, r.bytes, r.previous, r.noticed = stamp, bytes, r.noticed, account.InstantOf(now)
-	// The stamp is of the wall clock, which may have been stepped.
-	r.arrived = min(max(r.noticed-time.Duration(now.UnixNano()-stamp), r.previous), r.noticed)
+	r.stamp, r.bytes, r.previous, r.noticed = stamp, bytes, r.noticed, account.Now()
+	r.arrived = min(max(account.Instant(stamp), r.previous), r.noticed) // the clock may have been stepped
 	return n, err
 }
 

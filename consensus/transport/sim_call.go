@@ -31,11 +31,7 @@ func (s *Sim) Call(ctx context.Context, to NodeID, svc string, req []byte) ([]by
 		req = slices.Clone(req)
 	}
 	if !atomicptr.Load(&r.out.state).direct || !atomicptr.Load(&r.back.state).direct {
-		meter := account.Of(ctx)
-		if meter != nil {
-			defer meter.Begin().EndAt(account.OtherNodes, uint64(to))
-		}
-		return s.callOverLink(ctx, meter, r, dest, svc, req)
+		return s.callOverLink(ctx, account.Of(ctx), r, dest, svc, req)
 	}
 	calls := atomicptr.Load(r.callEpoch).ctx
 	s.countCall(dest, requestBytes(svc, req))
@@ -82,19 +78,12 @@ func (s *Sim) serve(ctx context.Context, caller *account.Meter, from *Sim, svc s
 	}
 	handlerCtx := handlerContext{Context: ctx, nodes: [2]context.Context{s.ctx, from.ctx}}
 	defer handlerCtx.cancel()
-	var wait account.Wait
-	if caller != nil {
-		wait = caller.Begin()
-		if handlerCtx.meter, _ = s.meters.Get().(*account.Meter); handlerCtx.meter == nil {
-			handlerCtx.meter = newHandlerMeter(context.Background(), s.id) //nolint:contextcheck // only handlerCtx hands it out
-		}
-		handlerCtx.meter.Start()
-	}
-	response, err := h(&handlerCtx, from.id, req)
-	if began, isMetered := wait.Began(); isMetered {
-		now := account.Now()
-		wait.EndDivided(now, handlerCtx.meter.Stop(now-began, make(account.Parts, 0, 8)), account.OtherNodes, uint64(s.id))
-		s.meters.Put(handlerCtx.meter)
+	var response []byte
+	var err error
+	if caller == nil {
+		response, err = h(&handlerCtx, from.id, req)
+	} else {
+		response, err = s.runMetered(&handlerCtx, h, caller, from.id, req)
 	}
 	if err != nil {
 		return nil, &RemoteError{Node: s.id, Service: svc, Message: err.Error()}
@@ -105,12 +94,22 @@ func (s *Sim) serve(ctx context.Context, caller *account.Meter, from *Sim, svc s
 	return response, nil
 }
 
-type callResult struct {
+// runMetered runs a handler with a meter of this node, and gives its parts to the caller's.
+func (s *Sim) runMetered(ctx *handlerContext, h Handler, caller *account.Meter, from NodeID, req []byte) ([]byte, error) {
+	ctx.meter, _ = s.meters.Get().(*account.Meter)
+	if ctx.meter == nil {
+		ctx.meter = newHandlerMeter(context.Background(), s.id) //nolint:contextcheck // only ctx hands it out
+	}
+	defer s.meters.Put(ctx.meter)
+	wait := caller.Begin()
+	ctx.meter.Start()
+	defer wait.EndAsInterval(ctx.meter)
+	return h(ctx, from, req)
+}
+
+type simResult struct {
 	data []byte
 	err  error
-
-	isMetered bool // data begins with the handler's account
-	arrival   Arrival
 }
 
 // callOverLink performs a call over links with delays or faults. It uses a goroutine: a request in
@@ -119,10 +118,13 @@ func (s *Sim) callOverLink(ctx context.Context, meter *account.Meter, r route, d
 	if !s.tryEnter() {
 		return nil, fmt.Errorf("%w: node %d", ErrClosed, s.id)
 	}
-	done, epoch := make(chan callResult, 1), atomicptr.Load(r.callEpoch).ctx
+	if meter != nil {
+		defer meter.Begin().EndAt(account.OtherNodes, uint64(dest.id))
+	}
+	done, epoch := make(chan simResult, 1), atomicptr.Load(r.callEpoch).ctx
 	s.wg.Go(func() {
 		data, err := s.roundTrip(ctx, epoch, meter, r, dest, svc, req)
-		done <- callResult{data: data, err: err}
+		done <- simResult{data, err}
 	})
 	s.exit()
 	select {

@@ -253,6 +253,13 @@ type callSession struct {
 	pending         map[uint64]pendingCall
 }
 
+type callResult struct {
+	data      []byte
+	err       error
+	isMetered bool // data begins with the handler's account
+	arrival   Arrival
+}
+
 // A pendingCall is an unanswered call. response is nil if the caller gave up.
 type pendingCall struct {
 	response chan callResult

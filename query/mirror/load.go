@@ -1,11 +1,13 @@
 package mirror
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/internal/dictionary"
 	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -81,7 +83,12 @@ func (m *mirror) nextLoad(q *request, from string) (span meta.Span, found bool) 
 // load loads the groups that a request lacks, until the cache admits no more. After a step it returns the key at which to continue, and
 // otherwise "". It leaves errors to the scan, which meets them again in the store.
 func (m *mirror) load(q *request) (resume string) {
-	m.loadMu.Lock()
+	ctx := q.rows.Context()
+	if !m.loadMu.TryLock() {
+		wait := account.Begin(ctx)
+		m.loadMu.Lock()
+		wait.End(account.StorageRead) // of another request
+	}
 	defer m.loadMu.Unlock()
 	m.observing.Do(m.observe)
 	m.cache.trimDeltas()
@@ -90,7 +97,7 @@ func (m *mirror) load(q *request) (resume string) {
 		defer m.mu.Unlock()
 		m.loading = nil
 	}()
-	l := newLoader(m, q.columns)
+	l := newLoader(ctx, m, q.columns)
 	left := int64(shortcut.Mirror.LimitBytes(stepCost / max(m.table.Group.Buckets, 1)))
 	for from := q.span.Start; l.plan(q, from); {
 		if left <= 0 && !q.isEager {
@@ -110,7 +117,8 @@ func (m *mirror) load(q *request) (resume string) {
 
 // A loader loads groups of a mirror for one request.
 type loader struct {
-	m *mirror
+	ctx context.Context //nolint:containedctx // of the request, for its account
+	m   *mirror
 	evictor
 	decoder *rowDecoder
 
@@ -121,8 +129,8 @@ type loader struct {
 	dictionaries []*dictionary.Dictionary // by column of decoder
 }
 
-func newLoader(m *mirror, columns []int) *loader {
-	return &loader{m: m, evictor: evictor{cache: m.cache, spared: m, needed: append(slices.Clone(columns), m.groupsComponent())}}
+func newLoader(ctx context.Context, m *mirror, columns []int) *loader {
+	return &loader{ctx: ctx, m: m, evictor: evictor{cache: m.cache, spared: m, needed: append(slices.Clone(columns), m.groupsComponent())}}
 }
 
 // plan chooses the span and the components of the next group, and begins its backlog. It returns false if nothing is left to load.
@@ -254,7 +262,7 @@ func (l *loader) admit(components ...int) (reserved int64, ok bool) {
 
 // read packs the latest rows of the planned span, until their group is full. See pack for growth.
 func (l *loader) read() (g *group, growth []int64, err error) {
-	r, err := l.m.store.Reader()
+	r, err := l.m.store.ReaderFor(l.ctx)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -117,7 +117,7 @@ func TestWritesDuringALoad(t *testing.T) {
 		table := r.newTable(100, 0)
 		r.scan(table)
 		m, columns := r.cache.sample()[0], []int{numberColumn}
-		l := newLoader(m, columns)
+		l := newLoader(t.Context(), m, columns)
 		require.True(t, l.plan(&request{span: table.span, columns: columns}, table.span.Start))
 		r.write(table, 0, 20, 1, 2)
 		r.write(table, 10, 20, 1, 0)

@@ -33,9 +33,15 @@ func StateOf(s account.State) State { return State(s.String()) }
 
 // The states. Client is the time outside the server: the client's own work, and the network to it.
 var (
-	Running, CPUWait, Locks         = StateOf(account.Running), StateOf(account.CPUWait), StateOf(account.Locks)
-	Admission, StorageRead, LogSync = StateOf(account.Admission), StateOf(account.StorageRead), StateOf(account.LogSync)
-	OtherNodes, Clock, Client       = StateOf(account.OtherNodes), StateOf(account.Clock), StateOf(account.Client)
+	Running     = StateOf(account.Running)
+	CPUWait     = StateOf(account.CPUWait)
+	Locks       = StateOf(account.Locks)
+	Admission   = StateOf(account.Admission)
+	StorageRead = StateOf(account.StorageRead)
+	LogSync     = StateOf(account.LogSync)
+	OtherNodes  = StateOf(account.OtherNodes)
+	Clock       = StateOf(account.Clock)
+	Client      = StateOf(account.Client)
 )
 
 // States lists the states in the order in which pages show them.

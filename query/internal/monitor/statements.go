@@ -158,6 +158,9 @@ func (c *Statements) countersFor(call *Call, key string) *StatementCount {
 	entry := &StatementCount{statementReport: statementReport{
 		statementID: statementID{call.Login, call.Database, int64(xxhash.Sum64(call.Scan.Text()))}, Shown: normalizedSQL(call.SQL, call.Scan),
 	}}
+	if t := call.Timing; t != nil && t.Parts != nil { // this call was its first sample
+		entry.account.due.Store(t.End - int64(t.Took-sampleInterval))
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if known := c.byKey[key]; known != nil {

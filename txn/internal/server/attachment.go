@@ -119,7 +119,7 @@ func (r *Rows) Attachment(key string) (value []byte, found bool, err error) {
 	if v := r.unresolved.versionAt(key); v.Exists() {
 		return slices.Clone(v.Value), true, nil
 	}
-	return r.store.AttachmentFor(r.context(), key)
+	return r.store.AttachmentFor(r.Context(), key)
 }
 
 // ScanWithAttachments is Scan that also visits attachments.

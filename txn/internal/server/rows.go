@@ -131,7 +131,7 @@ func (r *Rows) Get(key string) (value []byte, there bool, err error) {
 
 // versionAt returns the version of a key at the read timestamp, from the row cache if that is the newest one.
 func (r *Rows) versionAt(key string) (v mvcc.Version, above hlc.Timestamp, err error) {
-	v, ok, err := r.store.NewestFor(r.context(), key, nil)
+	v, ok, err := r.store.NewestFor(r.Context(), key, nil)
 	if err != nil || ok && v.TS <= r.view.At && r.view.At >= r.store.State().Threshold {
 		return v, 0, err
 	}
@@ -141,7 +141,8 @@ func (r *Rows) versionAt(key string) (v mvcc.Version, above hlc.Timestamp, err e
 	return r.r.Get(key, r.view.At, r.view.Horizon)
 }
 
-func (r *Rows) context() context.Context {
+// Context returns the context of the running program, for reads of the store that its account should have.
+func (r *Rows) Context() context.Context {
 	if r.ctx == nil {
 		return context.Background()
 	}
@@ -151,7 +152,7 @@ func (r *Rows) context() context.Context {
 // openReader opens the MVCC reader for the read timestamp, unless it is open.
 func (r *Rows) openReader() (err error) {
 	if r.r == nil {
-		r.r, err = readerAt(r.context(), r.replica, r.store, r.view.At)
+		r.r, err = readerAt(r.Context(), r.replica, r.store, r.view.At)
 	}
 	return err
 }
