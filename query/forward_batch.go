@@ -121,10 +121,10 @@ func (f *forwarding) forwardSteps(ctx context.Context, all iter.Seq[workStep]) b
 	s, o, began := f.session, &f.session.observed, time.Now()
 	ctx, _ = o.metered(ctx)
 	o.startAccount(began)
-	if s.engine.statements.IsBatchMetered(o.account.began) {
+	if s.engine.statements.Batch(0).IsMetered(o.account.began) { // only then are the waits of the dry runs metered
 		o.startMeter()
 	}
-	steps, reply := f.sendSteps(ctx, all)
+	steps, entry, reply := f.sendSteps(ctx, all)
 	now := time.Now()
 	if reply == nil {
 		o.carryToNext(now.Sub(began))
@@ -133,10 +133,7 @@ func (f *forwarding) forwardSteps(ctx context.Context, all iter.Seq[workStep]) b
 	timing := *o.stopAccount(now.Sub(began), now)
 	o.finishAccount(false)
 	timing.Parts = slices.Clone(timing.Parts)
-	s.engine.statements.NoteBatch(&timing)
-	if len(reply.Results) == 0 {
-		s.engine.statements.AddTime(nil, &timing)
-	}
+	s.engine.statements.AddTime(entry, &timing)
 	s.observed.transaction++
 	done := len(reply.Results)
 	b := &forwardedBatch{reply: reply, steps: len(steps), failsInBlock: steps[0].kind == stepBegins && done > 0 && done < len(steps)-1}
@@ -151,11 +148,11 @@ func (f *forwarding) forwardSteps(ctx context.Context, all iter.Seq[workStep]) b
 }
 
 // sendSteps sends a batch to its leaseholder. The reply is nil if the batch is to run here.
-func (f *forwarding) sendSteps(ctx context.Context, all iter.Seq[workStep]) ([]workStep, *forward.Reply) {
+func (f *forwarding) sendSteps(ctx context.Context, all iter.Seq[workStep]) ([]workStep, *monitor.StatementCount, *forward.Reply) {
 	s := f.session
 	steps, target := f.locateSteps(ctx, all)
 	if target.Verdict != forward.Leave {
-		return nil, nil
+		return nil, nil, nil
 	}
 	sent := make([]forward.Step, len(steps))
 	for i := range steps {
@@ -163,10 +160,14 @@ func (f *forwarding) sendSteps(ctx context.Context, all iter.Seq[workStep]) ([]w
 		target.Statement = forward.ExtendStatement(target.Statement, steps[i].text(&s.running.scan))
 	}
 	if s.engine.hints.IsPaused(target.Statement) {
-		return nil, nil
+		return nil, nil, nil
+	}
+	entry := s.engine.statements.Batch(target.Statement)
+	if entry.IsMetered(s.observed.account.began) {
+		s.observed.startMeter()
 	}
 	s.observed.activity.MarkActive(sent[0].SQL, s.settings.Now(), time.Now())
-	return steps, f.sendWork(ctx, target, sent, nil, f.drawn)
+	return steps, entry, f.sendWork(ctx, target, sent, nil, f.drawn)
 }
 
 // text returns the text of a step without its constants. It is valid until scan is used again.
@@ -239,42 +240,45 @@ func (f *forwarding) dryRun(ctx context.Context, step *workStep, runsReads bool)
 type forwardedBatch struct {
 	reply       *forward.Reply
 	steps, next int
-	timing      monitor.Timing // of all steps
+	timing      monitor.Timing // of the steps that are yet to be replayed
 	// failsInBlock is true if a statement between BEGIN and COMMIT has failed, so that the client expects a failed transaction block.
 	failsInBlock bool
 }
 
-// timingOf returns the share of a step that has succeeded in the time of the batch. The steps divide the locks by their waits for them, and
-// the work by the rest of their time. The last one has the commit, and the way to the leaseholder.
-func (b *forwardedBatch) timingOf(step int) monitor.Timing {
-	results, t := b.reply.Results, b.timing
-	var all, allLocks, allWork time.Duration
-	for i := range results {
-		r := &results[i]
-		all, allLocks, allWork = all+r.Took, allLocks+r.Cost.LockWait, allWork+max(r.Took-r.Cost.LockWait, 1)
-	}
-	own, isLast := &results[step], step == len(results)-1
-	t.Took = own.Took
+// takeTiming removes the time of a step from the batch's. The leaseholder tells only how long the step took, and waited for locks. So the step
+// gets these waits, and the rest first from the states that a commit hardly has. The last step, or one that has failed, gets all that is left.
+func (b *forwardedBatch) takeTiming(step *forward.Result, isLast bool) monitor.Timing {
+	left := &b.timing
+	t := *left
 	if isLast {
-		t.Took += max(0, b.timing.Took-all)
-	} else {
-		t.Backlog = 0
+		return t
 	}
-	if t.Parts == nil {
+	t.Took, t.Backlog = min(step.Took, left.Took), 0
+	left.Took -= t.Took
+	if left.Parts == nil {
 		return t
 	}
 	t.Parts = account.Parts{}
-	for _, p := range b.timing.Parts {
-		switch {
-		case p.State == account.Locks && allLocks > 0:
-			p.Time = time.Duration(float64(p.Time) * float64(own.Cost.LockWait) / float64(allLocks))
-		case p.State == account.Running || p.State == account.StorageRead:
-			p.Time = time.Duration(float64(p.Time) * float64(max(own.Took-own.Cost.LockWait, 1)) / float64(allWork))
-		case !isLast:
-			continue
+	take := func(most time.Duration, states ...account.State) {
+		var available time.Duration
+		for _, p := range left.Parts {
+			if slices.Contains(states, p.State) {
+				available += p.Time
+			}
 		}
-		t.Parts = t.Parts.Add(p.State, p.Node, p.Time)
+		share := min(1, float64(most)/float64(max(available, 1)))
+		for i, p := range left.Parts {
+			if slices.Contains(states, p.State) {
+				taken := time.Duration(float64(p.Time) * share)
+				t.Parts = t.Parts.Add(p.State, p.Node, taken)
+				left.Parts[i].Time -= taken
+			}
+		}
 	}
+	take(min(step.Cost.LockWait, t.Took), account.Locks)
+	take(t.Took-t.Parts.Total(), account.Running, account.StorageRead, account.Clock, account.Admission)
+	take(t.Took-t.Parts.Total(), account.Locks) // advisory ones
+	take(t.Took-t.Parts.Total(), account.CPUWait, account.OtherNodes, account.LogSync)
 	return t
 }
 
@@ -290,7 +294,7 @@ func (st *statement) replayStep(ctx context.Context) (*Result, error) {
 		done := &b.reply.Results[b.next]
 		b.next++
 		r := s.forwarding.deliverResult(done, st.preparedStmt)
-		timing := b.timingOf(b.next - 1)
+		timing := b.takeTiming(done, b.next == b.steps)
 		s.observed.account.entry = nil
 		s.observed.countCall(st, done.Took, done.Cost, &timing, r, nil)
 		return r, nil
@@ -298,6 +302,9 @@ func (st *statement) replayStep(ctx context.Context) (*Result, error) {
 	if s.forwarding.batch = nil; err == nil {
 		err = s.fail(s.forwarding.deliverEnd(ctx, b.reply))
 	}
+	rest := b.takeTiming(nil, true)
+	failed := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Timing: &rest, HasFailed: true, HasWaited: endsAWait(err)}
+	_, s.observed.key = s.engine.statements.Count(&failed, nil, s.observed.key)
 	s.observed.logIfSlow(st, &monitor.Call{SQL: st.sql}, err) // a replay must not commit the steps before it
 	s.endStatement(ctx)
 	s.observed.markIdle(time.Now())

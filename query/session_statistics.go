@@ -3,6 +3,7 @@ package query
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -80,7 +81,7 @@ func (o *observedSession) countCall(st *statement, took time.Duration, cost clus
 	if r != nil {
 		rows = max(len(r.Rows), r.Changed)
 	}
-	call := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Took: took, Rows: rows, Cost: cost, Timing: t, HasFailed: err != nil}
+	call := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Took: took, Rows: rows, Cost: cost, Timing: t, HasFailed: err != nil, HasWaited: err != nil && endsAWait(err)}
 	o.logIfSlow(st, &call, err)
 	s.db.counters.AddReturned(rows)
 	if t == nil {
@@ -92,6 +93,12 @@ func (o *observedSession) countCall(st *statement, took time.Duration, cost clus
 	if p := st.preparedStmt; p != nil && p.entry != o.account.entry {
 		p.entry = o.account.entry
 	}
+}
+
+// endsAWait reports whether an error is a timeout, a cancellation, a conflict or a refusal of admission.
+func endsAWait(err error) bool {
+	code := sqlstate.Of(err)
+	return code == sqlstate.LockNotAvailable || code == sqlstate.QueryCanceled || strings.HasPrefix(string(code), "40") || strings.HasPrefix(string(code), "53")
 }
 
 // countTransactionEnd counts a commit or a rollback, by the outcome of the statement that has ended a transaction.

@@ -3,6 +3,7 @@ package account
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 	"time"
 )
 
@@ -55,6 +56,9 @@ func (p Parts) Add(state State, node uint64, d time.Duration) Parts {
 
 // AddAll adds other parts.
 func (p Parts) AddAll(more Parts) Parts {
+	if len(p) == 0 && !slices.ContainsFunc(more, func(x Part) bool { return x.Time <= 0 }) {
+		return append(p, more...)
+	}
 	for _, x := range more {
 		p = p.Add(x.State, x.Node, x.Time)
 	}

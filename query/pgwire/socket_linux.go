@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"syscall"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -28,7 +29,9 @@ type socket struct {
 	drained, answered bool
 	nonblocking       bool // see SetNonblock
 
-	arrived int64 // when the data of the last read has arrived, in nanoseconds since 1970
+	// arrived is when the data of the last read has arrived, in nanoseconds since 1970. It is no earlier than the end of the last write that
+	// has waited for the client, unblocked.
+	arrived, unblocked int64
 
 	suspend func(wait bool) bool // returns to serve
 	waitErr error                // of the last suspension
@@ -132,7 +135,7 @@ func (s *socket) receive(b []byte) (int, syscall.Errno) {
 	s.vector.Base = nil
 	switch c := &s.control; c.first.Level {
 	case unix.SOL_SOCKET:
-		s.arrived = c.arrived.Nano()
+		s.arrived = max(c.arrived.Nano(), s.unblocked)
 	case unix.IPPROTO_TCP:
 		c.left = *(*int32)(unsafe.Pointer(&c.arrived))
 	}
@@ -159,6 +162,7 @@ func (s *socket) Write(b []byte) (int, error) {
 		return len(b), nil
 	}
 	more, err := s.TCPConn.Write(b[sent:])
+	s.unblocked = time.Now().UnixNano()
 	return int(sent) + more, err
 }
 

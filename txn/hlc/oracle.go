@@ -114,7 +114,7 @@ func (o *Oracle) reserve(ctx context.Context, from Timestamp) <-chan struct{} {
 	upTo := max(from, o.reserved).Add(o.o.Window)
 	// Other callers wait for the reservation too, so the context of the first one must not cancel
 	// it.
-	ctx = context.WithoutCancel(ctx)
+	ctx = context.WithoutCancel(account.Without(ctx))
 	go func() {
 		err := o.o.Reserve(ctx, upTo)
 		o.mu.Lock()

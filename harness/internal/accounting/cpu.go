@@ -83,6 +83,22 @@ func (a *Account) waitsLongerThanNeighbours(n Node, waits map[uint64]time.Durati
 	return !isBusiest && float64(waits[n.ID])/n.UsedCPUs >= starvedFactor*waitPerCPU
 }
 
+// withHalfTheWork returns the account's resources if the nodes needed half of their CPU time.
+func (a *Account) withHalfTheWork() *Account {
+	half := &Account{Nodes: slices.Clone(a.Nodes), Generator: a.Generator}
+	for i := range half.Nodes {
+		half.Nodes[i].UsedCPUs /= 2
+	}
+	if a.Generator != nil {
+		half.Generator = new(*a.Generator)
+		half.Generator.MachineUsedCPUs -= a.ownCPUs(*a.Generator) - half.ownCPUs(*half.Generator)
+	}
+	for i, n := range a.Nodes {
+		half.Nodes[i].MachineUsedCPUs -= a.ownCPUs(n) - half.ownCPUs(half.Nodes[i])
+	}
+	return half
+}
+
 // headroom returns by which factor the load can grow before the CPUs of a node, of a machine or of the clients are full, and which these
 // are. ok is false if no use of CPUs is known. withoutOthers assumes that other programs end.
 func (a *Account) headroom(withoutOthers bool) (factor float64, limit string, ok bool) {

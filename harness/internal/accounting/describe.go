@@ -32,7 +32,17 @@ func (b *Bottleneck) Finding(isClosedLoop bool) finding.Finding {
 		}
 	}
 	f.Gain = b.describeGain(isClosedLoop)
+	b.AddHolders(&f)
 	return f
+}
+
+// AddHolders adds to the summary and the next step of a finding on locks why their holders are slow, if a resource makes them so.
+func (b *Bottleneck) AddHolders(f *finding.Finding) {
+	if b.holders != nil {
+		summary, next := b.holders.words()
+		f.Summary += " Their holders are slow: " + strings.ToLower(summary[:1]) + summary[1:]
+		f.Next = next + " Otherwise: " + strings.ToLower(f.Next[:1]) + f.Next[1:]
+	}
 }
 
 // Locate lists the states of the account, and the nodes of the bottleneck.

@@ -45,7 +45,8 @@ type Bottleneck struct {
 	Limit string
 
 	account *Account
-	parts   []Part // of the kind
+	parts   []Part      // of the kind
+	holders *Bottleneck // of the operations that hold the locks; may be nil
 }
 
 // A part stands out if it has half of the time, or much more than the next one.
@@ -72,9 +73,29 @@ func (a *Account) Judge() *Bottleneck {
 		b.Statement, b.StatementShare = most.Key, most.Share
 	}
 	b.Gain = 1 / (1 - b.Share/2)
-	// Half of the CPU time is also twice the room for it, so CPUs do not bound that gain.
-	if room, limit, ok := a.headroom(b.Kind == KindOtherPrograms); ok && room < b.Gain && !b.isOwnWork() {
+	after := a
+	if b.isOwnWork() {
+		after = a.withHalfTheWork()
+	}
+	if room, limit, ok := after.headroom(b.Kind == KindOtherPrograms); ok && room < b.Gain {
 		b.Gain, b.Limit = room, limit
+	}
+	if b.Kind == KindLocks {
+		b.holders = a.slowHolders(kindOf)
+	}
+	return b
+}
+
+// minHolderWait is the wait of an operation from which a resource is slow, and not just what every commit waits for.
+const minHolderWait = 10 * time.Millisecond
+
+// slowHolders returns the slow resource that has most of the time outside of locks, or nil. The queue for a lock multiplies that time.
+func (a *Account) slowHolders(kindOf func(Part) Kind) *Bottleneck {
+	rest := *a
+	rest.Parts = slices.DeleteFunc(slices.Clone(a.Parts), func(p Part) bool { return kindOf(p) == KindLocks || kindOf(p) == KindAdmission })
+	b := rest.Judge()
+	if b == nil || !slices.Contains([]Kind{KindSyncs, KindNetwork, KindStarved, KindStorage}, b.Kind) || total(b.parts) < minHolderWait*time.Duration(a.Operations) {
+		return nil
 	}
 	return b
 }

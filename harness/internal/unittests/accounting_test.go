@@ -79,4 +79,19 @@ func TestAGainIsBoundedByTheCPUs(t *testing.T) {
 	require.Equal(t, "with half of this time, about 3 % more throughput; then the CPUs of the machine of node 1 are full", f.Gain)
 	require.Contains(t, strings.Join(f.Evidence, "\n"), "100 % of it in: update t")
 	require.Equal(t, "with half of this time, an operation takes about 6 ms instead of 10 ms", b.Finding(false).Gain)
+
+	// The clients keep their part of the CPUs.
+	busy := withCPUs(accountOf(onAllNodes(accounting.CPUWait, 5)...), 0.4, 2)
+	busy.Generator = &accounting.Node{Machine: "m", CPUs: 2, UsedCPUs: 0.8, MachineCPUs: 2, MachineUsedCPUs: 2}
+	require.InDelta(t, 2/1.4, busy.Judge().Gain, 1e-9)
+}
+
+func TestLocksNameTheSlowResourceOfTheirHolders(t *testing.T) {
+	for sync, want := range map[time.Duration]string{
+		1:   "Operations wait for locks on node 1.",
+		150: "Operations wait for locks on node 1. Their holders are slow: commits wait for the sync of the log on node 2.",
+	} {
+		a := accountOf(accounting.Part{State: accounting.Locks, Node: 1, Time: 10 * sync}, accounting.Part{State: accounting.LogSync, Node: 2, Time: sync})
+		require.Equal(t, want, a.Judge().Finding(true).Summary)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
@@ -96,7 +97,7 @@ func (l *Load) start(ctx context.Context, sql string) {
 	l.BeginRows(ctx, sql)
 	l.idle = make(chan struct{})
 	ctx, l.cancel = context.WithCancel(context.WithoutCancel(ctx)) // in a transaction block, a load outlives its statement
-	go l.renewLoop(ctx)
+	go l.renewLoop(account.Without(ctx))
 }
 
 // errStale ends the transaction that publishes a load if the rows from which the load was computed have changed.

@@ -182,6 +182,15 @@ func TestAccountHasLocksSleepAndClients(t *testing.T) {
 			requireAccount(t, waits, "locks", c.sharesOf(func() { s.run(waits) }))
 			require.NoError(t, <-released)
 		}
+		// A forwarded batch gives a sleep and a timeout to their statements, and not to its last one.
+		s.run("select pg_stat_statements_reset()")
+		holder.run("begin isolation level read committed; update a set n = 1 where id = 6")
+		require.Error(t, s.Exec(t.Context(), "begin; update a set n = 3 where id = 5; select pg_sleep(0.1); set local lock_timeout = 200; update a set n = n where id = 6; commit").Close())
+		holder.run("commit")
+		s.run("rollback")
+		require.Equal(t, "[[select pg_sleep($1) clock 1] [update a set n = n where id = $1 locks 1]]",
+			fmt.Sprintf("%s", s.run("select trim(query), state, cause_node from phantom_stat_time where time > 50 and query is not null order by 1")))
+
 		requireAccount(t, "sleep", "clock 3", c.sharesOf(func() { s.run("select pg_sleep(1)") }))
 		requireAccount(t, "slow client", "client 3", c.sharesOf(func() { s.copyIn(time.Second) }))
 

@@ -34,8 +34,7 @@ type Statements struct {
 	evicted int
 	// unlisted has the time of the statements that have no entry, or no longer.
 	unlisted StatementCount
-	// batches chooses the forwarded batches that are metered.
-	batches StatementCount
+	batches  [61]StatementCount // see Batch
 }
 
 // A statementID identifies a statement on all nodes.
@@ -97,6 +96,9 @@ type Call struct {
 	Timing *Timing
 	// HasFailed keeps the call out of pg_stat_statements, but not out of the account.
 	HasFailed bool
+	// HasWaited says that it has failed while it waited. Only then does a statement that has never succeeded get an entry: a typing error
+	// may have a password in any place.
+	HasWaited bool
 }
 
 // Find returns the entry of a statement that is scanned, nil if it has none. key is a buffer for the key, which is returned.
@@ -118,10 +120,10 @@ func (c *Statements) Count(call *Call, entry *StatementCount, key []byte) (*Stat
 		return entry, key
 	}
 	// Other statements may have run for this one, or it has ended before its scan.
-	isScanned := call.Scan.Scanned(call.SQL) || (!call.HasFailed && call.Scan.Scan(call.SQL) == nil)
+	isScanned := call.Scan.Scanned(call.SQL) || ((!call.HasFailed || call.HasWaited) && call.Scan.Scan(call.SQL) == nil)
 	if text := call.Scan.Text(); isScanned && len(text) > 0 && len(text) <= maxStatementText {
 		entry, key = c.Find(call.Login, call.Database, call.Scan, key)
-		if entry == nil && (!call.HasFailed || call.Took >= minListedFailure) {
+		if entry == nil && (!call.HasFailed || call.HasWaited) {
 			entry = c.countersFor(call, string(key))
 		}
 		if entry != nil && entry.count(call) {
@@ -148,10 +150,6 @@ func (o *StatementCount) count(call *Call) bool {
 	}
 	return true
 }
-
-// minListedFailure is the time from which a statement that has only failed gets an entry. So a lock timeout has one, and a typing error,
-// which may have a password in any place, has none.
-const minListedFailure = 50 * time.Millisecond
 
 // countersFor returns the counters for a key. It creates them if they are new, and evicts others if there are too many.
 func (c *Statements) countersFor(call *Call, key string) *StatementCount {

@@ -10,10 +10,13 @@ import (
 
 // To follow a call through the nodes adds about a twentieth to the instructions of a short statement. So one call of each statement is
 // metered in each sampleInterval. The time of the others is known, and is divided like that of the recent metered ones. A statement that
-// runs less often is metered each time, and so is one that has just had an outlier.
+// runs less often is metered each time. So is one that has just had an outlier, and one that runs for so long that the cost does not matter:
+// package account can only divide the CPU time of a process among the calls that it sees.
 
 const (
 	sampleInterval = 25 * time.Millisecond
+	// costlyRun is the mean running time from which all calls are metered.
+	costlyRun = 500 * time.Microsecond
 	// staleSample is the time since the end of an interval from which the next call is metered, however many there were before.
 	staleSample = 500 * time.Millisecond
 	// mixMemory is the weight of earlier samples against the latest one.
@@ -28,6 +31,7 @@ const (
 type sampler struct {
 	due        atomic.Int64 // the end of the interval
 	watchUntil atomic.Int64
+	isCostly   atomic.Bool
 	calls      atomic.Int32 // in the interval
 	skipped    atomic.Int32 // since its end
 }
@@ -36,7 +40,7 @@ type sampler struct {
 // queue. So it skips a random number of calls, up to those of the interval.
 func (s *sampler) take(now int64) bool {
 	early := time.Duration(s.due.Load() - now)
-	if watch := time.Duration(s.watchUntil.Load() - now); watch > 0 && watch <= 2*outlierWatch {
+	if watch := time.Duration(s.watchUntil.Load() - now); s.isCostly.Load() || (watch > 0 && watch <= 2*outlierWatch) {
 		return true
 	}
 	if early > 0 && early <= 2*sampleInterval {
@@ -106,6 +110,13 @@ func (a *sampledAccount) addSample(parts account.Parts) {
 		a.mix[i].Time = time.Duration(float64(a.mix[i].Time) * mixMemory)
 	}
 	a.mix, a.samples = a.mix.AddAll(parts), a.samples*mixMemory+1
+	var running time.Duration
+	for _, p := range a.mix {
+		if p.State == account.Running {
+			running += p.Time
+		}
+	}
+	a.isCostly.Store(float64(running) >= a.samples*float64(costlyRun))
 }
 
 // likelyLeaseholder returns the other node that has most of the recent time, or this one.

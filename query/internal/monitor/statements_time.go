@@ -30,11 +30,11 @@ func (o *StatementCount) IsMetered(now int64) bool { return o == nil || o.accoun
 // IsOf reports whether an entry, which may be nil, is that of a login.
 func (o *StatementCount) IsOf(login uint32) bool { return o != nil && o.Login == login }
 
-// IsBatchMetered is IsMetered for a forwarded batch.
-func (c *Statements) IsBatchMetered(now int64) bool { return c.batches.IsMetered(now) }
-
-// NoteBatch follows a batch that has asked IsBatchMetered. Its statements get its time.
-func (c *Statements) NoteBatch(t *Timing) { c.batches.addTime(t) }
+// Batch returns the entry that chooses the samples of forwarded batches with a hash of their statements. It is not listed: the statements
+// get the time too.
+func (c *Statements) Batch(hash uint64) *StatementCount {
+	return &c.batches[hash%uint64(len(c.batches))]
+}
 
 // AddTime adds work that completes a call to the account of its statement. Both arguments may be nil.
 func (c *Statements) AddTime(entry *StatementCount, t *Timing) {

@@ -1,6 +1,7 @@
 package bottleneck
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -49,21 +50,35 @@ func (n statementNames) of(sql string) string {
 	return short(statementtimes.Normalize(sql))
 }
 
-// minRecognized is the share of the load's calls that must be found by their texts for all other statements to be another program's.
-const minRecognized = 0.9
+const (
+	// minRecognized is the share of the load's calls that must be found by their texts for all other statements to be another program's.
+	minRecognized = 0.9
+	// minSeen is the share of them that an account needs.
+	minSeen = 0.6
+	// maxListedBytes is the length beyond which PhantomDB may not list a statement.
+	maxListedBytes = 4 << 10
+)
 
-// fillFromNodes fills an account with the statements that PhantomDB's nodes have run.
-func (e *Evidence) fillFromNodes(a *accounting.Account, all []serverStatement) {
-	names, recognized := e.statementNames(), 0.0
+// fillFromNodes fills an account with the statements that PhantomDB's nodes have run. It reports false if they have not seen the load, as
+// the view of one node has not before format 6.
+func (e *Evidence) fillFromNodes(a *accounting.Account, all []serverStatement) bool {
+	names, calls := e.statementNames(), float64(e.calls())
 	isOurs := func(s serverStatement) bool { return names[statementtimes.Shape(s.query)] != "" }
+	var seen, recognized float64
+	var unlisted time.Duration
 	for _, s := range all {
+		seen += s.calls
 		if isOurs(s) {
 			recognized += s.calls
+		} else if s.query == "" {
+			unlisted += (&accounting.Account{Parts: s.parts}).Total()
 		}
 	}
-	calls := e.calls()
+	// A long statement is unlisted, and may have most of the time with few of the calls.
+	hasUnlisted := slices.ContainsFunc(e.Statements, func(s statementtimes.Statement) bool { return len(s.Example.SQL) > maxListedBytes })
 	for _, s := range all {
-		if calls > 0 && recognized >= minRecognized*float64(calls) && !isOurs(s) {
+		isForeign := calls > 0 && recognized >= minRecognized*calls && !isOurs(s)
+		if isForeign && (s.query != "" || !hasUnlisted) {
 			continue
 		}
 		name := names.of(s.query)
@@ -72,6 +87,7 @@ func (e *Evidence) fillFromNodes(a *accounting.Account, all []serverStatement) {
 			a.Add(p)
 		}
 	}
+	return seen >= minSeen*calls || unlisted >= e.clientTime()/10
 }
 
 // calls returns the number of SQL statements that the clients have sent.

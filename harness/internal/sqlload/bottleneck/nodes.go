@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,14 +18,16 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/accounting"
+	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 )
 
-// The queries for the account and the resources of PhantomDB's nodes. The role's statements in this database include those of the load.
+// The queries for the account and the resources of PhantomDB's nodes. The role's statements in this database include those of the load, unless
+// they are unlisted.
 const (
 	timeQuery = `select node, queryid, query, calls, state, cause_node, time from phantom_stat_time
-		where dbid = (select oid from pg_database where datname = current_database()) and userid = (select oid from pg_roles where rolname = session_user)`
+		where query is null or (dbid = (select oid from pg_database where datname = current_database()) and userid = (select oid from pg_roles where rolname = session_user))`
 	nodesQuery = `select node, address, machine, uptime, cpus, cpu_time, machine_cpus, machine_cpu_time, gc_cycles, gc_cpu_time, heap_bytes, heap_limit_bytes, problems
 		from phantom_stat_nodes order by node`
 )
@@ -46,7 +49,7 @@ type statementReading struct {
 
 // readNodes is readCluster without the statements, of which there can be thousands.
 func readNodes(ctx context.Context, conn *pgconn.PgConn) *clusterReading {
-	nodes, err := sqlrows.Query(ctx, conn, nodesQuery)
+	nodes, err := queryAllNodes(ctx, conn, nodesQuery)
 	if err != nil {
 		return nil
 	}
@@ -59,7 +62,7 @@ func readCluster(ctx context.Context, conn *pgconn.PgConn) *clusterReading {
 	if reading == nil {
 		return nil
 	}
-	rows, err := sqlrows.Query(ctx, conn, timeQuery)
+	rows, err := queryAllNodes(ctx, conn, timeQuery)
 	if err != nil {
 		return nil
 	}
@@ -73,6 +76,34 @@ func readCluster(ctx context.Context, conn *pgconn.PgConn) *clusterReading {
 		s.times[accounting.Part{State: accounting.State(r[4]), Node: uint64(r.Number(5))}] += time.Duration(r.Number(6) * float64(time.Millisecond))
 	}
 	return reading
+}
+
+const (
+	// warnedKey marks a connection that has got a warning.
+	warnedKey = "warned"
+	// A query of all nodes has up to maxReadings tries.
+	maxReadings, readingPause = 12, 150 * time.Millisecond
+)
+
+// noteWarning is the handler of an observer's notices.
+func noteWarning(conn *pgconn.PgConn, n *pgconn.Notice) {
+	if n.SeverityUnlocalized == "WARNING" || n.Severity == "WARNING" {
+		conn.CustomData()[warnedKey] = true
+	}
+}
+
+// queryAllNodes reads a view until all nodes have answered. The view only warns of a silent node, whose time would then seem to be the
+// clients'. A node that is paused most of the time answers now and then.
+func queryAllNodes(ctx context.Context, conn *pgconn.PgConn, sql string) ([]sqlrows.Row, error) {
+	for range maxReadings {
+		delete(conn.CustomData(), warnedKey)
+		rows, err := sqlrows.Query(ctx, conn, sql)
+		if err != nil || conn.CustomData()[warnedKey] == nil {
+			return rows, err
+		}
+		pace.Sleep(ctx, readingPause)
+	}
+	return nil, errors.New("a node does not answer")
 }
 
 // A serverStatement is what the calls of a statement on one node have taken between two readings.
@@ -89,13 +120,15 @@ func (r *clusterReading) statementsSince(earlier *clusterReading) (list []server
 		if old == nil || old.calls > now.calls { // it is new, or its node has restarted or reset its statistics
 			old = &statementReading{}
 		}
-		if now.calls == old.calls || isOfObserver(now.query) {
+		if (now.calls == old.calls && now.query != "") || isOfObserver(now.query) {
 			continue
 		}
 		s := serverStatement{query: now.query, calls: now.calls - old.calls}
 		for p, d := range now.times {
 			p.Time = d - old.times[p]
-			s.parts = append(s.parts, p)
+			if p.Time > 0 {
+				s.parts = append(s.parts, p)
+			}
 		}
 		sorting.Func(s.parts, func(a, b accounting.Part) int {
 			return cmp.Or(cmp.Compare(a.State, b.State), cmp.Compare(a.Node, b.Node))

@@ -92,6 +92,7 @@ func Observe(ctx context.Context, s Server) *Observer {
 func (o *Observer) connect(ctx context.Context) *pgconn.PgConn {
 	config := o.server.Config.Copy()
 	config.RuntimeParams["application_name"] = "phantom advice"
+	config.OnNotice = noteWarning
 	conn, err := sqladdress.Connect(ctx, config)
 	if err != nil {
 		return nil
@@ -162,9 +163,8 @@ func (o *Observer) Finish(ctx context.Context, load Load) *Evidence {
 	}
 	if last != nil {
 		a.Nodes = last.nodesSince(o.first)
-		e.fillFromNodes(a, last.statementsSince(o.first))
 	}
-	if last != nil || (o.server.IsPostgreSQL && e.fillFromSamples(a)) {
+	if (last != nil && e.fillFromNodes(a, last.statementsSince(o.first))) || (o.server.IsPostgreSQL && e.fillFromSamples(a)) {
 		e.addClientTime(a, o.roundTrip)
 		e.Account = a
 	}

@@ -88,7 +88,7 @@ func (e *Evidence) isWorthNaming(kind accounting.Kind) bool {
 func withoutAccount(e *Evidence) finding.Finding {
 	f := finding.Finding{
 		Kind: string(accounting.KindNone), Summary: "The server did not say where the time went.", Evidence: []string{e.describe(e.slowest())},
-		Next: "Upgrade PhantomDB: this version keeps no account.", Test: finding.Test{Flags: append(closedLoop(e.Clients), "--for", "10s"), Expect: "it names the bottleneck"},
+		Next: "Check that all nodes answer, and that the cluster has format 6: earlier ones keep no account.", Test: finding.Test{Flags: append(closedLoop(e.Clients), "--for", "10s"), Expect: "it names the bottleneck"},
 	}
 	if e.IsPostgreSQL {
 		f.Next = "Run the load for longer, with a connection to spare: there were too few samples of pg_stat_activity."
@@ -212,4 +212,5 @@ func (e *Evidence) describeLocks(f *finding.Finding, b *accounting.Bottleneck) {
 		f.Kind, f.Summary = "hot-row", "Transactions queue for the same rows"+b.Where()+"."
 		f.Next = "Spread these updates over more rows, or make them the last statement before the commit."
 	}
+	b.AddHolders(f)
 }

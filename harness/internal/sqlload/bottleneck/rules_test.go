@@ -100,6 +100,14 @@ func TestWaitEventsFillTheAccount(t *testing.T) {
 	require.Equal(t, "select 1", a.Parts[0].Statement, "the name is the script's")
 }
 
+// Time that the server has not seen is not the clients'.
+func TestUnlistedStatementsAreInTheAccount(t *testing.T) {
+	e, a := atLimit(accounting.Running), &accounting.Account{}
+	require.True(t, e.fillFromNodes(a, []serverStatement{{"", 0, []accounting.Part{{State: accounting.LogSync, Node: 1, Time: 90 * time.Second}}}}))
+	require.InDelta(t, 1, a.ShareOf(accounting.LogSync), 1e-9)
+	require.False(t, e.fillFromNodes(&accounting.Account{}, []serverStatement{{"select $1", 333, nil}}), "one node of three")
+}
+
 func TestStatementsOfOtherProgramsAreLeftOut(t *testing.T) {
 	statement := func(query string, calls float64) serverStatement {
 		return serverStatement{query, calls, []accounting.Part{{State: accounting.Running, Node: 1, Time: time.Second}}}

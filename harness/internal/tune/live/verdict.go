@@ -52,6 +52,8 @@ const (
 	// minCoverage is the share of the table's time before the build whose statements must run after it too. A statement that has begun
 	// to time out vanishes from the view.
 	minCoverage = 0.5
+	// minVanishedCalls are so many expected calls that chance does not explain fewer than minCalls.
+	minVanishedCalls = 4 * minCalls
 	// maxCorrelation bounds the estimate for neighbouring batches. Beyond it they only show a trend.
 	maxCorrelation = 0.6
 	// An undecided index is watched for up to maxWindows.
@@ -163,14 +165,20 @@ func compare(before, after *window, u use) (_ verdict, reason string, _ *Evidenc
 	var onTable, commits []match
 	var drifts []float64
 	var tableTime, matchedTime, tableWrites, otherWrites float64
+	var callsBefore, callsAfter, mostVanished float64
 	for _, key := range sorting.Keys(before.Statements) {
 		m := match{before: before.Statements[key], after: after.Statements[key]}
 		if m.before.isOnTable() && m.before.isFrequent() {
 			tableTime += sum(m.before.Milliseconds)
 		}
+		if m.before.isOnTable() && m.before.isFrequent() && !m.after.isFrequent() {
+			mostVanished = max(mostVanished, sum(m.before.Calls))
+		}
 		if !m.before.isFrequent() || !m.after.isFrequent() {
 			continue
 		}
+		callsBefore += sum(m.before.Calls)
+		callsAfter += sum(m.after.Calls)
 		if m.before.isOnTable() {
 			matchedTime += sum(m.before.Milliseconds)
 		}
@@ -194,6 +202,10 @@ func compare(before, after *window, u use) (_ verdict, reason string, _ *Evidenc
 	e := &Evidence{Statements: []Effect{}}
 	if len(onTable) == 0 || matchedTime < minCoverage*tableTime {
 		return undecided, "too few of the table's statements ran again after the build", e
+	}
+	// The index may have given a statement a plan that times out. Its expected calls follow the others, but do not rise with a faster one.
+	if u != unused && mostVanished*min(callsAfter/callsBefore, float64(after.Batches)/float64(before.Batches)) >= minVanishedCalls {
+		return undecided, "a frequent statement of the table has not succeeded since the build", e
 	}
 
 	// 2. A statement has changed if its interval lies beyond both no change and the drift of the server.
