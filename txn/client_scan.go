@@ -134,7 +134,7 @@ type scanPosition struct {
 func (t *Tx) scanShard(ctx context.Context, span meta.Span, limit int, withAttachments bool) ([]Row, scanPosition, error) {
 	service := protocol.ServiceScan
 	if t.readsFollowers {
-		rows, next, ask, err := t.scanLocal(span, max(0, limit), withAttachments)
+		rows, next, ask, err := t.scanLocal(ctx, span, max(0, limit), withAttachments)
 		if err != nil || ask == "" {
 			return rows, positionAfter(span, next), err
 		}

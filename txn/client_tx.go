@@ -222,7 +222,7 @@ func (t *Tx) fetch(ctx context.Context, key string, l readLock) (value []byte, t
 	for {
 		service, at, mode := protocol.ServiceGet, t.at, l.mode
 		if t.readsFollowers {
-			if value, there, service, err = t.getLocal(key); err != nil || service == "" {
+			if value, there, service, err = t.getLocal(ctx, key); err != nil || service == "" {
 				return value, there, err
 			}
 		}
@@ -230,7 +230,7 @@ func (t *Tx) fetch(ctx context.Context, key string, l readLock) (value []byte, t
 			return nil, false, err
 		}
 		if mode == 0 && t.hasReadRemotely {
-			if value, there, ok := t.getAtBarrier(key); ok {
+			if value, there, ok := t.getAtBarrier(ctx, key); ok {
 				t.notePoint(key)
 				return value, there, nil
 			}

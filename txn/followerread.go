@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"context"
 	"errors"
 
 	"github.com/phantomdb/phantomdb/cluster"
@@ -23,9 +24,9 @@ func (t *Tx) readLocal(span meta.Span, fn func(*cluster.Replica, *mvcc.Store) er
 
 // getLocal reads a key from this node's own replica. If it cannot, ask is the leaseholder's service
 // to use instead.
-func (t *Tx) getLocal(key string) (value []byte, there bool, ask string, err error) {
+func (t *Tx) getLocal(ctx context.Context, key string) (value []byte, there bool, ask string, err error) {
 	f, err := t.readLocal(protocol.Point(key), func(r *cluster.Replica, store *mvcc.Store) (err error) {
-		value, there, err = server.GetFromReplica(r, store, key, t.at)
+		value, there, err = server.GetFromReplica(ctx, r, store, key, t.at)
 		return err
 	})
 	switch f {
@@ -42,9 +43,9 @@ func (t *Tx) getLocal(key string) (value []byte, there bool, ask string, err err
 
 // scanLocal reads a span like getLocal. next is the key to continue at if there are more rows than
 // limit; a limit of 0 means no limit.
-func (t *Tx) scanLocal(span meta.Span, limit int, withAttachments bool) (rows []Row, next, ask string, err error) {
+func (t *Tx) scanLocal(ctx context.Context, span meta.Span, limit int, withAttachments bool) (rows []Row, next, ask string, err error) {
 	f, err := t.readLocal(span, func(_ *cluster.Replica, store *mvcc.Store) error {
-		r, err := store.Reader()
+		r, err := store.ReaderFor(ctx)
 		if err != nil {
 			return err
 		}

@@ -142,7 +142,7 @@ func (t *Tx) getKnown(key string, l readLock) (value []byte, found, ok bool) {
 // getAttachment reads an attachment, from this node if it can. The read of its owner is validated in its place.
 func (t *Tx) getAttachment(ctx context.Context, key string) (value []byte, found bool, err error) {
 	if shortcut.LocalAttachments.On() {
-		value, found = t.c.p.LocalAttachment(key)
+		value, found = t.c.p.LocalAttachment(ctx, key)
 	}
 	if shortcut.LocalAttachments.Count(found) {
 		return value, true, nil

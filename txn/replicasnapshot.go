@@ -166,11 +166,11 @@ func (c *Client) requestBarrier(v protocol.ReadView, key string) *barrierRequest
 
 // getAtBarrier reads a key from this node's replica, if that has reached a barrier and no intent is in the way. It leaves errors to the
 // leaseholder.
-func (t *Tx) getAtBarrier(key string) (value []byte, there, ok bool) {
+func (t *Tx) getAtBarrier(ctx context.Context, key string) (value []byte, there, ok bool) {
 	if t.barrierOf(key) == nil {
 		return nil, false, false
 	}
-	value, there, ask, err := t.getLocal(key)
+	value, there, ask, err := t.getLocal(ctx, key)
 	ok = shortcut.ReadBarrier.Count(err == nil && ask == "")
 	if ok {
 		sometimes("replica answers at a read barrier")

@@ -27,6 +27,8 @@ func TestAccountOfProcesses(t *testing.T) {
 	}
 	f.query(1, "create table t (id int primary key, v text); insert into t select i, md5(i::text) from generate_series(1, 50000) i")
 	f.query(1, "create index on t (v)") // it goes to a file at once
+	f.query(1, "create table docs (id int primary key, body text)")
+	f.query(1, "insert into docs select i, (select string_agg(md5((i * 200 + j)::text), '') from generate_series(1, 200) j) from generate_series(1, 500) i")
 
 	// A paused node makes its own client wait in the socket, and another node's client in a call.
 	const pause = 300 * time.Millisecond
@@ -60,4 +62,10 @@ func TestAccountOfProcesses(t *testing.T) {
 	require.True(t, f.AwaitServing(1))
 	f.query(1, "select v from t where v = '"+strings.Repeat("7", 32)+"'")
 	require.Positive(t, millis("query like 'select v from t%' and state = 'storage_read'"))
+
+	// A large value is read apart from its row, which is in the cache by then.
+	f.query(1, "select count(*), max(id) from docs where id % 2 = 0")
+	f.query(1, "select id from docs where id = 250")
+	f.query(1, "select length(body) from docs where id = 250")
+	require.Positive(t, millis("query like 'select length(body)%' and state = 'storage_read'"))
 }

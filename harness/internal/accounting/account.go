@@ -59,8 +59,10 @@ type Part struct {
 	Statement string `json:"statement,omitempty"` // "" if the operations are no SQL, or it is unknown
 	State     State  `json:"state"`
 	// Node has caused the wait. It is 0 for PostgreSQL, and for the clients.
-	Node uint64        `json:"node,omitempty"`
-	Time time.Duration `json:"time_ns"`
+	Node uint64 `json:"node,omitempty"`
+	// Gateway is the node of the statement's client, if that is known and the wait is for OtherNodes. A slow link has two ends.
+	Gateway uint64        `json:"gateway,omitempty"`
+	Time    time.Duration `json:"time_ns"`
 }
 
 // A Node has the resources of a server's process, as means over the load. What is unknown is zero.
@@ -88,7 +90,9 @@ func (a *Account) Add(p Part) {
 	if p.Time <= 0 {
 		return
 	}
-	if i := slices.IndexFunc(a.Parts, func(x Part) bool { return x.State == p.State && x.Node == p.Node && x.Statement == p.Statement }); i >= 0 {
+	if i := slices.IndexFunc(a.Parts, func(x Part) bool {
+		return x.State == p.State && x.Node == p.Node && x.Gateway == p.Gateway && x.Statement == p.Statement
+	}); i >= 0 {
 		a.Parts[i].Time += p.Time
 	} else {
 		a.Parts = append(a.Parts, p)

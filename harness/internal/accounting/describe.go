@@ -98,7 +98,8 @@ func (b *Bottleneck) words() (summary, next string) {
 			return "Operations wait until other nodes have done their part: for rounds of messages, or in polls.",
 				"Save rounds and polls in these operations, or let more operations share each."
 		}
-		return "Operations wait for the network" + b.where("to") + ".", "Shorten the round trips between the nodes, or take fewer: send each transaction as one statement or pipeline."
+		return "Operations" + b.gateways() + " wait for the network" + b.where("to") + ".",
+			"Shorten the round trips between the nodes, or take fewer: send each transaction as one statement or pipeline."
 	case KindClock:
 		if isPostgreSQL {
 			return "Statements sleep.", "Shorten their pg_sleep."
@@ -116,7 +117,7 @@ func (b *Bottleneck) isOfLinks() bool {
 	if n := b.account.Nodes; len(n) == 1 && n[0].ID == 0 {
 		return false
 	}
-	return !slices.ContainsFunc(groupBy(b.parts, func(p Part) uint64 { return p.Node }), func(s Share[uint64]) bool { return s.Key == 0 && s.Share >= majority })
+	return !slices.ContainsFunc(groupBy(b.parts, causeOf), func(s Share[uint64]) bool { return s.Key == 0 && s.Share >= majority })
 }
 
 // Where returns the nodes of the bottleneck for a sentence, such as " on node 2". It is "" if it has none.
@@ -133,9 +134,20 @@ func (b *Bottleneck) where(preposition string) string {
 // maxNamedNodes bounds the nodes in a sentence.
 const maxNamedNodes = 5
 
-func (b *Bottleneck) nodeNames() string {
-	ids := make([]string, len(b.Nodes))
-	for i, id := range b.Nodes {
+// gateways returns the nodes whose clients have the waits for other nodes, such as " on node 2", or "" if they are unknown.
+func (b *Bottleneck) gateways() string {
+	nodes := mainNodes(b.parts, func(p Part) uint64 { return p.Gateway })
+	if len(nodes) == 0 {
+		return ""
+	}
+	return " on " + namesOf(nodes)
+}
+
+func (b *Bottleneck) nodeNames() string { return namesOf(b.Nodes) }
+
+func namesOf(nodes []uint64) string {
+	ids := make([]string, len(nodes))
+	for i, id := range nodes {
 		ids[i] = fmt.Sprint(id)
 	}
 	switch last := len(ids) - 1; {
@@ -191,7 +203,7 @@ func (b *Bottleneck) describeNodes() string {
 		return ""
 	}
 	var list []string
-	for _, s := range groupBy(b.parts, func(p Part) uint64 { return p.Node }) {
+	for _, s := range groupBy(b.parts, causeOf) {
 		if n := b.account.node(s.Key); s.Key != 0 && s.Share >= minShownShare && len(list) < maxNamedNodes {
 			name := n.name()
 			if n.Address != "" {

@@ -66,7 +66,7 @@ func (a *Account) Judge() *Bottleneck {
 		return b
 	}
 	b.parts = slices.DeleteFunc(slices.Clone(a.Parts), func(p Part) bool { return kindOf(p) != b.Kind })
-	b.Nodes = mainNodes(b.parts)
+	b.Nodes = mainNodes(b.parts, causeOf)
 	named := slices.DeleteFunc(slices.Clone(b.parts), func(p Part) bool { return p.Statement == "" })
 	if len(named) > 0 && (b.Kind != KindClients || total(named) > total(b.parts)/2) { // clients have a statement only for a pause of their script
 		most := groupBy(named, func(p Part) string { return p.Statement })[0]
@@ -134,10 +134,12 @@ func (a *Account) classifier() func(Part) Kind {
 	}
 }
 
-// mainNodes returns the nodes that have caused some parts, by their IDs. It leaves out those with less than a fourth of the first one's time.
-func mainNodes(parts []Part) (nodes []uint64) {
-	parts = slices.DeleteFunc(slices.Clone(parts), func(p Part) bool { return p.Node == 0 })
-	shares := groupBy(parts, func(p Part) uint64 { return p.Node })
+func causeOf(p Part) uint64 { return p.Node }
+
+// mainNodes returns the nodes of some parts, by their IDs. It leaves out those with less than a fourth of the first one's time.
+func mainNodes(parts []Part, nodeOf func(Part) uint64) (nodes []uint64) {
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p Part) bool { return nodeOf(p) == 0 })
+	shares := groupBy(parts, nodeOf)
 	for _, s := range shares {
 		if s.Time >= shares[0].Time/4 {
 			nodes = append(nodes, s.Key)

@@ -21,7 +21,7 @@ func (a *Account) Segments() (list []Segment) {
 		if total(parts) <= 0 {
 			continue
 		}
-		s := Segment{State: state, Title: state.Title(), Share: float64(total(parts)) / all, Nodes: mainNodes(parts)}
+		s := Segment{State: state, Title: state.Title(), Share: float64(total(parts)) / all, Nodes: mainNodes(parts, causeOf)}
 		if len(s.Nodes) > 0 {
 			s.Cause = (&Bottleneck{Nodes: s.Nodes}).nodeNames()
 		}

@@ -95,3 +95,8 @@ func TestLocksNameTheSlowResourceOfTheirHolders(t *testing.T) {
 		require.Equal(t, want, a.Judge().Finding(true).Summary)
 	}
 }
+
+func TestASlowLinkIsNamedWithBothEnds(t *testing.T) {
+	a := accountOf(accounting.Part{State: accounting.OtherNodes, Node: 1, Gateway: 2, Time: 50}, accounting.Part{State: accounting.OtherNodes, Node: 1, Gateway: 3, Time: 1})
+	require.Equal(t, "Operations on node 2 wait for the network to node 1.", a.Judge().Finding(true).Summary)
+}

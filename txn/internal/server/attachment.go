@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"encoding/binary"
 	"slices"
 	"sync"
@@ -28,6 +29,7 @@ const (
 
 // An attachmentSender collects the attachments for one reply.
 type attachmentSender struct {
+	ctx     context.Context //nolint:containedctx // of the request that gets the reply
 	s       *Leaseholder
 	to      consensus.NodeID
 	encoded []byte
@@ -49,7 +51,7 @@ func (a *attachmentSender) add(owner string, value []byte) {
 			return
 		}
 		key := mvcc.AttachmentKey(owner, id, 0)
-		if data, found, err := a.s.store.Attachment(key); found && err == nil { // otherwise the receiver asks for it
+		if data, found, err := a.s.store.AttachmentFor(a.ctx, key); found && err == nil { // otherwise the receiver asks for it
 			a.encoded = protocol.AppendAttachment(a.encoded, key, data)
 		}
 	})
@@ -98,7 +100,7 @@ func (p *Participant) ReceiveAttachments(reply []byte, service string) []byte {
 }
 
 // LocalAttachment returns a copy of an attachment if this node has it. It leaves errors to the leaseholder.
-func (p *Participant) LocalAttachment(key string) (value []byte, found bool) {
+func (p *Participant) LocalAttachment(ctx context.Context, key string) (value []byte, found bool) {
 	if value := p.attachments.get(key); value != nil {
 		return slices.Clone(value), true
 	}
@@ -109,7 +111,7 @@ func (p *Participant) LocalAttachment(key string) (value []byte, found bool) {
 		return nil, false
 	}
 	if store, ok := r.Store().(*mvcc.Store); ok {
-		value, found, err = store.Attachment(key)
+		value, found, err = store.AttachmentFor(ctx, key)
 	}
 	return value, found && err == nil
 }

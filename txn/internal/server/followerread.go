@@ -198,8 +198,8 @@ func (p *Participant) ComputeLocally(ctx context.Context, q *protocol.NodeComput
 }
 
 // GetFromReplica returns a copy of the value of a key at a timestamp. Only the function of ReadLocal may call it.
-func GetFromReplica(r *cluster.Replica, store *mvcc.Store, key string, at hlc.Timestamp) (value []byte, found bool, err error) {
-	rows := Rows{replica: r, store: store, view: protocol.ReadView{At: at}}
+func GetFromReplica(ctx context.Context, r *cluster.Replica, store *mvcc.Store, key string, at hlc.Timestamp) (value []byte, found bool, err error) {
+	rows := Rows{ctx: ctx, replica: r, store: store, view: protocol.ReadView{At: at}}
 	v, _, err := rows.versionAt(key)
 	if v.Exists() {
 		value = v.Value

@@ -27,7 +27,7 @@ func (p *Participant) serveLock(ctx context.Context, s *Leaseholder, q *cluster.
 	if err != nil {
 		return protocol.EncodeRefusal(nil, err)
 	}
-	attachments := attachmentSender{s: s, to: q.From}
+	attachments := attachmentSender{ctx: ctx, s: s, to: q.From}
 	attachments.add(g.Key, read.Value)
 	return attachments.prependTo(read.EncodeLocked(&g)), nil
 }

@@ -28,7 +28,7 @@ func (p *Participant) serveGet(ctx context.Context, s *Leaseholder, q *cluster.R
 	if err != nil {
 		return protocol.EncodeRefusal(nil, err)
 	}
-	attachments := attachmentSender{s: s, to: q.From}
+	attachments := attachmentSender{ctx: ctx, s: s, to: q.From}
 	attachments.add(g.Key, read.Value)
 	return attachments.prependTo(read.Encode()), nil
 }
@@ -249,7 +249,7 @@ func (s *Leaseholder) readSpan(ctx context.Context, g *protocol.ScanRequest, lef
 	}
 	r.IncludeAttachments(g.WithAttachments)
 	var reply protocol.ScanReply
-	attachments := attachmentSender{s: s, to: from}
+	attachments := attachmentSender{ctx: ctx, s: s, to: from}
 	reply.Above, err = left.scan(r, &g.ReadView, g.Span.Start, g.Span.End, func(key string, v *mvcc.Version) bool {
 		fits := reply.Add(g, key, v)
 		if fits && !g.WithAttachments {
@@ -278,7 +278,7 @@ func (p *Participant) serveGetMany(ctx context.Context, s *Leaseholder, q *clust
 		return protocol.EncodeRefusal(nil, err)
 	}
 	reply := protocol.NewGetManyReply()
-	attachments := attachmentSender{s: s, to: q.From}
+	attachments := attachmentSender{ctx: ctx, s: s, to: q.From}
 	for _, key := range a.Keys {
 		if !q.Span.Contains(key) {
 			return nil, errors.New("txn: the key is in another shard")

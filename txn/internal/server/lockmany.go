@@ -49,7 +49,7 @@ func (s *Leaseholder) lockMany(ctx context.Context, span meta.Span, q *protocol.
 		return nil, err
 	}
 	reply := protocol.NewLockManyReply(q)
-	attachments := attachmentSender{s: s, to: from}
+	attachments := attachmentSender{ctx: ctx, s: s, to: from}
 	for _, key := range q.Keys {
 		if !span.Contains(key) {
 			return nil, errors.New("txn: the key to lock is in another shard")

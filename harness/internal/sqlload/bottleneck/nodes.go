@@ -73,7 +73,11 @@ func readCluster(ctx context.Context, conn *pgconn.PgConn) *clusterReading {
 			s = &statementReading{r[2], r.Number(3), map[accounting.Part]time.Duration{}}
 			reading.statements[at] = s
 		}
-		s.times[accounting.Part{State: accounting.State(r[4]), Node: uint64(r.Number(5))}] += time.Duration(r.Number(6) * float64(time.Millisecond))
+		p := accounting.Part{State: accounting.State(r[4]), Node: uint64(r.Number(5))}
+		if p.State == accounting.OtherNodes {
+			p.Gateway = uint64(r.Number(0))
+		}
+		s.times[p] += time.Duration(r.Number(6) * float64(time.Millisecond))
 	}
 	return reading
 }

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// A load below its limit gets advice on wasted work and locks if a transaction takes noticeable, and on other waits if it takes slow.
+	// A load below its limit gets advice on wasted work, locks and paused nodes if a transaction takes noticeable, and on other waits if it takes slow.
 	noticeable, slow = 5 * time.Millisecond, 50 * time.Millisecond
 	// A problem of a plan is named from minPlanShare of all time, and explains the bottleneck from leadingPlanShare.
 	leadingPlanShare = 0.3
@@ -76,7 +76,7 @@ func isOutsideOfStatements(b *accounting.Bottleneck) bool {
 // isWorthNaming reports whether a load below its limit gets a kind of bottleneck.
 func (e *Evidence) isWorthNaming(kind accounting.Kind) bool {
 	switch kind {
-	case accounting.KindLocks:
+	case accounting.KindLocks, accounting.KindStarved: // unlike syncs and round trips, no healthy system needs them
 		return e.latency() >= noticeable
 	case accounting.KindCPU, accounting.KindClients, accounting.KindNone:
 		return false

@@ -65,6 +65,9 @@ func TestFirstFinding(t *testing.T) {
 		{"none", running, func(e *Evidence) { e.Account = nil }},
 		{"syncs", accounting.LogSync, func(e *Evidence) { e.IsAtLimit = false }},
 		{"", accounting.LogSync, func(e *Evidence) { e.IsAtLimit, e.Transactions = false, 10_000 }},
+		{"starved", accounting.CPUWait, func(e *Evidence) {
+			e.IsAtLimit, e.Transactions, e.Account.Nodes = false, 3000, []accounting.Node{{ID: 2, CPUs: 4, UsedCPUs: 0.1, MachineCPUs: 4, MachineUsedCPUs: 0.2}}
+		}},
 		{"", running, func(e *Evidence) { e.IsAtLimit, e.Transactions, e.Plans[0].Problems = false, 100_000, scanOf(5000, 0) }},
 	} {
 		e := atLimit(x.state)
