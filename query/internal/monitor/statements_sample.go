@@ -9,14 +9,17 @@ import (
 )
 
 // To follow a call through the nodes adds about a twentieth to the instructions of a short statement. So one call of each statement is
-// metered in each sampleInterval. The time of the others is known, and is divided like that of the recent metered ones. A statement that
-// runs less often is metered each time. So is one that has just had an outlier, and one that runs for so long that the cost does not matter:
+// metered in each sampleInterval. The time of the others is known, and is divided like that of the recent metered ones. A rare statement
+// is metered each time. So is one that has just had an outlier, and one that runs for so long that the cost does not matter:
 // package account can only divide the CPU time of a process among the calls that it sees.
 
 const (
 	sampleInterval = 25 * time.Millisecond
 	// costlyRun is the mean running time from which all calls are metered.
 	costlyRun = 500 * time.Microsecond
+	// A statement whose mean latency is below shortCall is metered in at most one of minCallsPerSample calls. Otherwise an application with
+	// many statements, each in its own interval, would pay for all of its calls.
+	shortCall, minCallsPerSample = time.Millisecond, 4
 	// staleSample is the time since the end of an interval from which the next call is metered, however many there were before.
 	staleSample = 500 * time.Millisecond
 	// mixMemory is the weight of earlier samples against the latest one.
@@ -32,6 +35,7 @@ type sampler struct {
 	due        atomic.Int64 // the end of the interval
 	watchUntil atomic.Int64
 	isCostly   atomic.Bool
+	isShort    atomic.Bool
 	calls      atomic.Int32 // in the interval
 	skipped    atomic.Int32 // since its end
 }
@@ -48,7 +52,12 @@ func (s *sampler) take(now int64) bool {
 		return false
 	}
 	random := uint64(s.due.Load()) * 0x9e3779b97f4a7c15 >> 32 // the same for all calls after an interval
-	if early.Abs() < staleSample && uint64(s.skipped.Add(1)) <= random%uint64(s.calls.Load()+1) {
+	calls := s.calls.Load()
+	skips := int32(random % uint64(calls+1))
+	if s.isShort.Load() {
+		skips = max(skips, minCallsPerSample-1-calls)
+	}
+	if early.Abs() < staleSample && s.skipped.Add(1) <= skips {
 		return false
 	}
 	s.calls.Store(0)
@@ -117,6 +126,7 @@ func (a *sampledAccount) addSample(parts account.Parts) {
 		}
 	}
 	a.isCostly.Store(float64(running) >= a.samples*float64(costlyRun))
+	a.isShort.Store(float64(a.mix.Total()) < a.samples*float64(shortCall))
 }
 
 // likelyLeaseholder returns the other node that has most of the recent time, or this one.

@@ -11,10 +11,7 @@ import (
 
 // Format returns the cluster's format, as far as this node knows. Newer formats must neither be stored
 // nor sent to other nodes.
-func (r *Runner) Format() uint64 {
-	s, _ := r.Node.View()
-	return max(s.Format, meta.FirstFormat)
-}
+func (r *Runner) Format() uint64 { return max(r.Node.Format(), meta.FirstFormat) }
 
 // SupportsDatabases reports whether the cluster's format allows more than one database. It waits until the node knows
 // the format, and returns false if ctx ends first.
@@ -30,10 +27,7 @@ func (r *Runner) SupportsDatabases(ctx context.Context) bool {
 }
 
 // SupportsFormat reports whether all nodes of the cluster support a format.
-func (r *Runner) SupportsFormat(format uint64) bool {
-	s, _ := r.Node.View()
-	return s != nil && s.Format >= format
-}
+func (r *Runner) SupportsFormat(format uint64) bool { return r.Node.Format() >= format }
 
 // legacyMaxScale is the most decimal places of a numeric that is stored or sent before meta.FormatWideValues.
 const legacyMaxScale = 38

@@ -37,7 +37,7 @@ func TestSamplesDivideTheTimeOfAllCalls(t *testing.T) {
 	running, locks, paused := account.Part{State: account.Running, Node: 1, Time: ms / 10}, account.Part{State: account.Locks, Node: 2, Time: ms}, account.Part{State: account.CPUWait, Node: 3, Time: 900 * ms}
 	for name, x := range map[string]struct {
 		round      func(c *callCounter, n int)
-		maxMetered float64
+		maxMetered int
 	}{
 		"bursts whose first call meets no lock": {func(c *callCounter, _ int) {
 			c.call(running)
@@ -45,7 +45,11 @@ func TestSamplesDivideTheTimeOfAllCalls(t *testing.T) {
 				c.call(locks)
 			}
 			c.now += int64(3 * ms)
-		}, 0.02},
+		}, 1000},
+		"one short call in each interval": {func(c *callCounter, _ int) {
+			c.call(running)
+			c.now += int64(30 * ms)
+		}, 1260},
 		"a pause after many short calls": {func(c *callCounter, n int) {
 			for range 10 {
 				c.call(running)
@@ -55,7 +59,7 @@ func TestSamplesDivideTheTimeOfAllCalls(t *testing.T) {
 				c.call(paused)
 				c.now += int64(paused.Time)
 			}
-		}, 1},
+		}, 51_000},
 	} {
 		c := &callCounter{now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano()}
 		for n := range 5000 {
@@ -72,6 +76,6 @@ func TestSamplesDivideTheTimeOfAllCalls(t *testing.T) {
 			}
 			require.InDelta(t, want.Time, have, 0.03*float64(c.truth.Total()), "%s: %v", name, got)
 		}
-		require.LessOrEqual(t, float64(c.metered), x.maxMetered*51_000, name)
+		require.LessOrEqual(t, c.metered, x.maxMetered, name)
 	}
 }
