@@ -2,8 +2,6 @@ package consensus
 
 import (
 	"encoding/binary"
-
-	"github.com/phantomdb/phantomdb/consensus/account"
 )
 
 // A Command is a client's input to a group's state machine.
@@ -27,8 +25,6 @@ type Command struct {
 	// program. Without Format, a machine would skip an unknown command and diverge from the others.
 	// Programs from before this field stop too. At most 16,383.
 	Format uint64
-	// Meter gets the wait of Propose, in place of the meter of its context.
-	Meter *account.Meter
 }
 
 // A batch is the commands of one entry. Clients fill it under the replica's lock until the worker

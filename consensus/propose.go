@@ -56,14 +56,9 @@ func (h *Host) propose(ctx context.Context, g GroupID, kind byte, c Command) (Re
 	if rarely("reject a proposal") {
 		return Result{}, r.overloadError("bytes", 0, 0)
 	}
-	if c.Meter == nil {
-		c.Meter = account.Of(ctx)
-	}
-	var wait account.Wait
-	if c.Meter != nil {
-		wait = c.Meter.Begin()
-	}
-	b, pos, err := r.enqueue(kind, &c)
+	wait := account.Begin(ctx)
+	_, isMetered := wait.Began()
+	b, pos, err := r.enqueue(kind, &c, isMetered)
 	if err != nil {
 		return Result{}, err
 	}
@@ -72,7 +67,7 @@ func (h *Host) propose(ctx context.Context, g GroupID, kind byte, c Command) (Re
 	}
 	result, err := b.wait(ctx, g, pos, c.Quit)
 	switch {
-	case c.Meter == nil:
+	case !isMetered:
 	case err == nil:
 		b.times.endWait(wait, h.opts.Node)
 	default: // the group has no quorum, or has changed its leader
@@ -112,7 +107,7 @@ const maxFormat = 1<<14 - 1
 // enqueue charges a command to the quotas, adds it to the open batch and wakes the worker. It returns the batch and the
 // command's position in it. It rejects a command that is too large or exceeds a quota, and all commands if the replica does
 // not lead or has stopped.
-func (r *replica) enqueue(kind byte, c *Command) (*batch, int, error) {
+func (r *replica) enqueue(kind byte, c *Command, isMetered bool) (*batch, int, error) {
 	o := &r.host.opts
 	if len(c.Data) > o.MaxCommandBytes {
 		return nil, 0, rejected(r.group, fmt.Errorf("%w: %d bytes, expected at most %d", ErrTooLarge, len(c.Data), o.MaxCommandBytes))
@@ -145,7 +140,7 @@ func (r *replica) enqueue(kind byte, c *Command) (*batch, int, error) {
 	}
 	pos := b.add(kind, c)
 	b.bytes += size
-	if c.Meter != nil && b.times == nil {
+	if isMetered && b.times == nil {
 		b.times = new(batchTimes)
 	}
 	if b.standalone {

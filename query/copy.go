@@ -251,6 +251,7 @@ func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt
 			return err
 		}
 	}
+	c.Columns = slices.Grow(c.Columns, len(c.tableIndex))
 	for _, i := range c.tableIndex {
 		c.Columns = append(c.Columns, plan.Output{Name: c.table.Columns[i].Name, Type: c.table.Columns[i].Type})
 	}

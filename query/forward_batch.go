@@ -121,7 +121,7 @@ func (f *forwarding) forwardSteps(ctx context.Context, all iter.Seq[workStep]) b
 	s, o, began := f.session, &f.session.observed, time.Now()
 	ctx, _ = o.metered(ctx)
 	o.startAccount(began)
-	if s.engine.statements.Batch(0).IsMetered(o.account.began) { // only then are the waits of the dry runs metered
+	if s.engine.statements.Batch(0).IsMetered(o.ownAccount().began) { // only then are the waits of the dry runs metered
 		o.startMeter()
 	}
 	steps, entry, reply := f.sendSteps(ctx, all)
@@ -163,7 +163,7 @@ func (f *forwarding) sendSteps(ctx context.Context, all iter.Seq[workStep]) ([]w
 		return nil, nil, nil
 	}
 	entry := s.engine.statements.Batch(target.Statement)
-	if entry.IsMetered(s.observed.account.began) {
+	if entry.IsMetered(s.observed.ownAccount().began) {
 		s.observed.startMeter()
 	}
 	s.observed.activity.MarkActive(sent[0].SQL, s.settings.Now(), time.Now())
@@ -295,7 +295,7 @@ func (st *statement) replayStep(ctx context.Context) (*Result, error) {
 		b.next++
 		r := s.forwarding.deliverResult(done, st.preparedStmt)
 		timing := b.takeTiming(done, b.next == b.steps)
-		s.observed.account.entry = nil
+		s.observed.entry = nil
 		s.observed.countCall(st, done.Took, done.Cost, &timing, r, nil)
 		return r, nil
 	}
@@ -303,7 +303,7 @@ func (st *statement) replayStep(ctx context.Context) (*Result, error) {
 		err = s.fail(s.forwarding.deliverEnd(ctx, b.reply))
 	}
 	rest := b.takeTiming(nil, true)
-	failed := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Timing: &rest, HasFailed: true, HasWaited: endsAWait(err)}
+	failed := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Timing: &rest, HasFailed: true, HasWaited: endsAWait(err, rest.Took)}
 	_, s.observed.key = s.engine.statements.Count(&failed, nil, s.observed.key)
 	s.observed.logIfSlow(st, &monitor.Call{SQL: st.sql}, err) // a replay must not commit the steps before it
 	s.endStatement(ctx)

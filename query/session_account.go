@@ -25,18 +25,27 @@ type sessionMeter struct {
 
 // A sessionAccount is a session's state for the account.
 type sessionAccount struct {
-	entry     *monitor.StatementCount // of the running statement, or else the last one; may be nil
-	timing    monitor.Timing          // of that
-	omitted   time.Duration           // of its time
-	began     int64                   // of that, like arrival
+	timing    monitor.Timing // of the running statement, or else the last one
+	omitted   time.Duration  // of its time
+	began     int64          // of that, like arrival
 	partsRoom account.Parts
 	isMetered bool // the meter runs
 	isTail    bool // it does so for the transfer of the last statement's rows
 	tailBegan time.Time
 
-	arrival *int64 // see NoteArrivals; nil if no server reports its requests
+	explained explainedTry // the last one
+
+	arrival *int64 // see RequestsOf; nil if no server reports its requests
 	counted int64  // the last arrival whose backlog is in the account
 	parsed  int64  // when the first Parse since the last statement began, if it is in a request with a backlog
+}
+
+// ownAccount creates the state at its first use: a guest needs none, nor does a connection without statements.
+func (o *observedSession) ownAccount() *sessionAccount {
+	if o.account == nil {
+		o.account = new(sessionAccount)
+	}
+	return o.account
 }
 
 // metered returns the context in which the next statement is measured, and the meter of its cost.
@@ -55,20 +64,26 @@ func (o *observedSession) metered(ctx context.Context) (context.Context, *cluste
 	return m.ctx, &m.Meter
 }
 
-// Metered returns ctx with the session's meters. A server passes the result to all methods, so that their waits are in the account.
-func (s *Session) Metered(ctx context.Context) context.Context {
-	ctx, _ = s.observed.metered(ctx)
+// Requests is how a server tells a session about the requests of its client, for the account.
+type Requests observedSession
+
+// RequestsOf returns the Requests of a session. After each read the server sets *arrival to when the data has arrived, in nanoseconds since
+// 1970, if it knows that.
+func RequestsOf(s *Session, arrival *int64) *Requests {
+	s.observed.ownAccount().arrival = arrival
+	return (*Requests)(&s.observed)
+}
+
+// Metered returns ctx with the session's meters. The server passes the result to all methods, so that their waits are in the account.
+func (r *Requests) Metered(ctx context.Context) context.Context {
+	ctx, _ = (*observedSession)(r).metered(ctx)
 	return ctx
 }
 
-// NoteArrivals tells the session that a server reads its requests. After each read that server sets *unixNanos to when the data has
-// arrived, if it knows that, and before each it calls EndRequest.
-func (s *Session) NoteArrivals(unixNanos *int64) { s.observed.account.arrival = unixNanos }
-
-// EndRequest tells the session that its results are sent.
-func (s *Session) EndRequest() {
-	if s.observed.account.isTail {
-		s.observed.endTail()
+// End tells the session that its results are sent. The server calls it before it reads a request.
+func (r *Requests) End() {
+	if r.account.isTail {
+		(*observedSession)(r).endTail()
 	}
 }
 
@@ -78,8 +93,8 @@ func (o *observedSession) isOutermost(depth int) bool {
 }
 
 // noteParse precedes the preparation of a statement, which is work and no wait in the socket.
-func (a *sessionAccount) noteParse() {
-	if a.arrival != nil && *a.arrival != a.counted && a.parsed < *a.arrival {
+func (o *observedSession) noteParse() {
+	if a := o.account; a != nil && a.arrival != nil && *a.arrival != a.counted && a.parsed < *a.arrival {
 		a.parsed = time.Now().UnixNano()
 	}
 }
@@ -103,8 +118,10 @@ func (o *observedSession) startAccount(now time.Time) {
 	if !o.isOutermost(0) {
 		return
 	}
-	o.session.EndRequest()
-	a := &o.account
+	a := o.ownAccount()
+	if a.isTail {
+		o.endTail()
+	}
 	a.began = now.UnixNano()
 	a.timing.Backlog += a.takeBacklog()
 }
@@ -113,22 +130,22 @@ func (o *observedSession) startAccount(now time.Time) {
 func (o *observedSession) startStatement(now time.Time) {
 	o.startAccount(now)
 	if o.isOutermost(0) {
-		o.account.entry = nil
+		o.entry = nil
 	}
 }
 
 // chooseMetering finds the entry of a client's statement that is scanned, and meters the statement if it is a sample.
 func (o *observedSession) chooseMetering(st *statement) {
-	s, a := o.session, &o.account
+	s := o.session
 	if st.kind != byClient || !o.isOutermost(1) {
 		return
 	}
 	if p := st.preparedStmt; p != nil && p.entry.IsOf(s.identity.Login) {
-		a.entry = p.entry
+		o.entry = p.entry
 	} else {
-		a.entry, o.key = s.engine.statements.Find(s.identity.Login, s.Client.Database, st.scan, o.key)
+		o.entry, o.key = s.engine.statements.Find(s.identity.Login, s.Client.Database, st.scan, o.key)
 	}
-	if a.entry.IsMetered(a.began) || o.meter.outer != nil {
+	if o.entry.IsMetered(o.ownAccount().began) || o.meter.outer != nil {
 		o.startMeter()
 	}
 }
@@ -136,16 +153,16 @@ func (o *observedSession) chooseMetering(st *statement) {
 // startMeter meters the rest of the running work.
 func (o *observedSession) startMeter() {
 	m := o.meter
-	if o.account.isMetered || m == nil || o.session.guest != nil {
+	if m == nil || o.session.guest != nil || o.ownAccount().isMetered {
 		return
 	}
 	if o.session.engine.runner.SupportsFormat(meta.FormatAccounts) {
 		m.time.FollowCalls()
 	}
-	if o.account.partsRoom == nil { // parts are not nil even for work that takes no time
-		o.account.partsRoom = make(account.Parts, 0, 4)
+	if o.ownAccount().partsRoom == nil { // parts are not nil even for work that takes no time
+		o.ownAccount().partsRoom = make(account.Parts, 0, 4)
 	}
-	o.account.isMetered = true
+	o.ownAccount().isMetered = true
 	m.time.Start()
 	m.SetAccount(m.time)
 }
@@ -155,7 +172,7 @@ func (o *observedSession) stopAccount(took time.Duration, now time.Time) *monito
 	if !o.isOutermost(0) {
 		return nil
 	}
-	a, m := &o.account, o.meter
+	a, m := o.ownAccount(), o.meter
 	t := &a.timing
 	t.Parts, t.Took, t.Node, t.End = nil, took-a.omitted, m.time.Node(), now.UnixNano()
 	if a.isMetered {
@@ -170,7 +187,7 @@ func (o *observedSession) stopAccount(took time.Duration, now time.Time) *monito
 
 // finishAccount follows the use of stopAccount's result. hasRest says that rows are yet to be transferred, which is then metered.
 func (o *observedSession) finishAccount(hasRest bool) {
-	a := &o.account
+	a := o.ownAccount()
 	a.timing.Backlog, a.timing.LockWait, a.omitted = 0, 0, 0
 	if hasRest && a.arrival != nil { // other callers may do anything before they ask for the rows
 		a.isTail, a.tailBegan = true, time.Now()
@@ -185,16 +202,18 @@ func (r *Result) takesTimeToTransfer() bool {
 }
 
 // omitFromAccount takes the time since an instant out of the running statement's account.
-func (o *observedSession) omitFromAccount(since time.Time) { o.account.omitted += time.Since(since) }
+func (o *observedSession) omitFromAccount(since time.Time) {
+	o.ownAccount().omitted += time.Since(since)
+}
 
 // carryToNext replaces stopAccount for work that prepares the next statement. That gets its time, and its waits if it is metered.
-func (o *observedSession) carryToNext(took time.Duration) { o.account.omitted -= took }
+func (o *observedSession) carryToNext(took time.Duration) { o.ownAccount().omitted -= took }
 
 // endTail adds the transfer of the last statement's rows to its account.
 func (o *observedSession) endTail() {
-	a, now := &o.account, time.Now()
+	a, now := o.ownAccount(), time.Now()
 	a.isTail = false
-	o.session.engine.statements.AddTime(a.entry, o.stopAccount(now.Sub(a.tailBegan), now))
+	o.session.engine.statements.AddTime(o.entry, o.stopAccount(now.Sub(a.tailBegan), now))
 	o.finishAccount(false)
 }
 
@@ -205,7 +224,7 @@ func (o *observedSession) accountForLast(ctx context.Context, step func(context.
 		return
 	}
 	ctx, _ = o.metered(ctx)
-	a, began := &o.account, time.Now()
+	a, began := o.ownAccount(), time.Now()
 	wasMetered, hasRest := a.timing.Parts != nil, a.isTail
 	o.startAccount(began)
 	if wasMetered || hasRest {
@@ -213,8 +232,26 @@ func (o *observedSession) accountForLast(ctx context.Context, step func(context.
 	}
 	step(ctx)
 	now := time.Now()
-	o.session.engine.statements.AddTime(a.entry, o.stopAccount(now.Sub(began), now))
+	o.session.engine.statements.AddTime(o.entry, o.stopAccount(now.Sub(began), now))
 	o.finishAccount(hasRest)
+}
+
+// An explainedTry identifies an attempt of EXPLAIN ANALYZE. A retry of the whole transaction begins a new explanation.
+type explainedTry struct {
+	began   int64 // of the client's statement
+	retries int64 // of the session, before the attempt
+}
+
+// beginExplainedTry precedes an attempt of EXPLAIN ANALYZE. If that repeats another, it returns the statement's parts so far: a restart waits
+// for its locks between two attempts.
+func (o *observedSession) beginExplainedTry(ctx context.Context, retries int64) (earlier account.Parts) {
+	a := o.ownAccount()
+	last := a.explained
+	a.explained = explainedTry{a.began, retries}
+	if m := account.Of(ctx); m != nil && last.began == a.began && last.retries < retries { // otherwise a function has explained another statement
+		return m.Waits()
+	}
+	return nil
 }
 
 // A StatementTime is where the calls of a statement on one node have spent their time.

@@ -8,6 +8,8 @@ func TestAccountHidesOtherRolesStatements(t *testing.T) {
 		{"create role reader login", nil},
 		{"select count(*) from pg_sleep(1)", []string{"1"}},
 		{"select state, time from phantom_stat_time where query like '%pg_sleep%' and time > 100", []string{"clock|1000"}},
+		{"select 1 / (count(*) - 1) as failing from pg_sleep(0.1)", []string{"!22012"}},
+		{"select time from phantom_stat_time where query like '%failing from%' and state = 'clock'", []string{"100"}},
 		{"select phantom_cpu_profile(1, 0)", []string{"!22023"}},
 		{"select phantom_cpu_profile(7, 1)", []string{"!22023"}},
 		{"select phantom_cpu_profile(null, 1) is null", []string{"t"}},

@@ -30,7 +30,7 @@ func (s *Session) RunAll(ctx context.Context, sql string, each func(*Result) err
 		}
 		return s.deliver(ctx, r, true, each)
 	}
-	s.observed.account.noteParse()
+	s.observed.noteParse()
 	var steps []workStep
 	forwards := s.Client.Backend != 0 && s.MayForward()
 	for _, p := range parts {

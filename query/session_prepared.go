@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -45,8 +44,8 @@ type Prepared struct {
 	control    *pgquery.TransactionStmt // BEGIN, COMMIT and the like; nil for other statements
 	declared   []value.Type
 	scan       parse.Scanner
-	shown      string    // the query string of its PREPARE, empty if it comes from the protocol
-	since      time.Time // when it got its name
+	shown      string // the query string of its PREPARE, empty if it comes from the protocol
+	since      int64  // when it got its name, in microseconds since 1970
 	runs       int64
 	kept       *keptPlan               // nil until it has run twice
 	entry      *monitor.StatementCount // in pg_stat_statements; nil before its first run
@@ -65,7 +64,7 @@ func (s *Session) Prepare(ctx context.Context, sql string, declared []value.Kind
 // PrepareTypes is like Prepare, but takes whole types, such as varchar or an array of integers. A type that has only an OID is the
 // user-defined type with that OID. An error fails the transaction block.
 func (s *Session) PrepareTypes(ctx context.Context, sql string, declared []value.Type) (*Prepared, error) {
-	s.observed.account.noteParse()
+	s.observed.noteParse()
 	ctx, cancel := s.withTimeouts(ctx)
 	defer cancel()
 	p := &Prepared{sql: sql}

@@ -81,7 +81,7 @@ func (o *observedSession) countCall(st *statement, took time.Duration, cost clus
 	if r != nil {
 		rows = max(len(r.Rows), r.Changed)
 	}
-	call := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Took: took, Rows: rows, Cost: cost, Timing: t, HasFailed: err != nil, HasWaited: err != nil && endsAWait(err)}
+	call := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Took: took, Rows: rows, Cost: cost, Timing: t, HasFailed: err != nil, HasWaited: err != nil && endsAWait(err, took)}
 	o.logIfSlow(st, &call, err)
 	s.db.counters.AddReturned(rows)
 	if t == nil {
@@ -89,15 +89,20 @@ func (o *observedSession) countCall(st *statement, took time.Duration, cost clus
 		return
 	}
 	t.LockWait = cost.LockWait
-	o.account.entry, o.key = s.engine.statements.Count(&call, o.account.entry, o.key)
-	if p := st.preparedStmt; p != nil && p.entry != o.account.entry {
-		p.entry = o.account.entry
+	o.entry, o.key = s.engine.statements.Count(&call, o.entry, o.key)
+	if p := st.preparedStmt; p != nil && p.entry != o.entry {
+		p.entry = o.entry
 	}
 }
 
-// endsAWait reports whether an error is a timeout, a cancellation, a conflict or a refusal of admission.
-func endsAWait(err error) bool {
+// endsAWait reports whether an error is a timeout, a cancellation, a conflict or a refusal of admission, or has come so late that the
+// statement has run.
+func endsAWait(err error, took time.Duration) bool {
+	const late = 100 * time.Millisecond
 	code := sqlstate.Of(err)
+	if took >= late && !strings.HasPrefix(string(code), "42") { // a wrong name can also wait, for a lock or the catalog
+		return true
+	}
 	return code == sqlstate.LockNotAvailable || code == sqlstate.QueryCanceled || strings.HasPrefix(string(code), "40") || strings.HasPrefix(string(code), "53")
 }
 
@@ -208,11 +213,12 @@ type observedSession struct {
 	session     *Session
 	activity    *monitor.Activity // nil if Connect has not made the session
 	changes     monitor.PendingChanges
-	key         []byte        // the buffer for a statement's key in pg_stat_statements
-	meter       *sessionMeter // nil before the first statement
-	account     sessionAccount
-	depth       int    // of the running statement; EXECUTE runs one inside itself
-	transaction uint64 // counts the transactions, for the log
+	key         []byte                  // the buffer for a statement's key in pg_stat_statements
+	meter       *sessionMeter           // nil before the first statement
+	account     *sessionAccount         // see ownAccount
+	entry       *monitor.StatementCount // of the running statement, or else the last one; may be nil
+	depth       int                     // of the running statement; EXECUTE runs one inside itself
+	transaction uint64                  // counts the transactions, for the log
 }
 
 // OnCancel makes pg_cancel_backend call cancel to end the session's statement. It must be called before the first statement.

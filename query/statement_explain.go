@@ -102,6 +102,9 @@ func (x *explanation) summary() (text string) {
 		if run.LockWaits > 0 {
 			text += fmt.Sprintf("lock waits: %d, %s\n", run.LockWaits, formatMillis(run.LockWait))
 		}
+		if len(x.earlierTries) > 0 {
+			text += "earlier tries: " + describeParts(x.earlierTries) + "\n"
+		}
 		text += "time: " + describeParts(run.parts) + "\n"
 		text += "execution: " + formatMillis(run.took) + "\n"
 	}
@@ -261,8 +264,9 @@ func (x *explanation) document() any {
 		LockWaits      int64              `json:"lockWaits,omitempty"`
 		LockWaitMillis float64            `json:"lockWaitMillis,omitempty"`
 		Time           []partDocument     `json:"time,omitempty"`
+		EarlierTries   []partDocument     `json:"earlierTries,omitempty"`
 	}{
 		describePlan(q, x.report, x.explainOptions), target, x.nested.documents(x.explainOptions), relationsIn(q.bound), float64(run.took) / 1e6, x.verify && isVerifiable(q) && !x.undecided,
-		run.RoundTrips, run.LockWaits, float64(run.LockWait) / 1e6, partDocuments(run.parts),
+		run.RoundTrips, run.LockWaits, float64(run.LockWait) / 1e6, partDocuments(run.parts), partDocuments(x.earlierTries),
 	}
 }

@@ -98,6 +98,8 @@ type explanation struct {
 
 	parts []*explanation // the WITH queries that run by themselves
 	name  string         // of such a query
+
+	earlierTries account.Parts // of the attempts that have ended in a conflict
 }
 
 // executes reports whether the statement runs. EXPLAIN alone only plans it.
@@ -147,6 +149,7 @@ func (x *explanation) begin(ctx context.Context, s *Session) (end func()) {
 		s.nestedPlans = &x.nested
 	}
 	s.observed.startMeter()
+	x.earlierTries = s.observed.beginExplainedTry(ctx, meter.Cost().Retries)
 	began, before, parts := time.Now(), meter.Cost(), account.Of(ctx).Measure()
 	return func() {
 		x.run, x.isRunning = explainedRun{parts(), time.Since(began), meter.Cost().Minus(before)}, false

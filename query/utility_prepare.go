@@ -35,7 +35,7 @@ func (s *Session) StorePrepared(name string, p *Prepared) error {
 			return err
 		}
 	}
-	p.since = time.Now()
+	p.since = time.Now().UnixMicro()
 	s.prepared.add(name, p)
 	return nil
 }
@@ -302,7 +302,7 @@ func (s *preparedStatements) catalogRows() (rows [][]value.Value) {
 			types[i] = value.NewInt(value.Int8, int64(cmp.Or(t.Domain, system.TypeOID(t))))
 		}
 		rows = append(rows, []value.Value{
-			value.NewText(name), value.NewText(text), value.NewTimestamp(p.since.UTC().UnixMicro()), value.NewArray(types),
+			value.NewText(name), value.NewText(text), value.NewTimestamp(p.since), value.NewArray(types),
 			value.NewBool(p.shown != ""), value.NewInt(value.Int8, p.runs), value.NewInt(value.Int8, 0),
 		})
 	}

@@ -52,6 +52,14 @@ func Of(ctx context.Context) *Meter {
 	return m
 }
 
+// With returns a context in which the waits go to the meter of another one, if that has any.
+func With(ctx, metered context.Context) context.Context {
+	if m := Of(metered); m != nil {
+		return context.WithValue(ctx, Key{}, m)
+	}
+	return ctx
+}
+
 // Without returns a context in which no wait is counted.
 func Without(ctx context.Context) context.Context {
 	return context.WithValue(ctx, Key{}, (*Meter)(nil))
@@ -139,7 +147,7 @@ func (m *Meter) Measure() (stop func() Parts) {
 	if m == nil {
 		return func() Parts { return nil }
 	}
-	before := m.snapshot()
+	before := m.Waits()
 	cpuHistory.mark()
 	w := m.Begin()
 	return func() (parts Parts) {
@@ -147,7 +155,7 @@ func (m *Meter) Measure() (stop func() Parts) {
 		rest := w.uncharged(length)
 		running := runningPart(rest, length)
 		w.charge(length, Parts{{Running, m.node, running}}, CPUWait, m.node)
-		for i, x := range m.snapshot() {
+		for i, x := range m.Waits() {
 			if i < len(before) { // parts keep their places
 				x.Time -= before[i].Time
 			}
@@ -169,7 +177,8 @@ func Share(ctx context.Context, like *Meter) (_ context.Context, stop func() Par
 	}
 }
 
-func (m *Meter) snapshot() Parts {
+// Waits returns a copy of the parts that the interval has so far.
+func (m *Meter) Waits() Parts {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return append(Parts(nil), m.waits...)

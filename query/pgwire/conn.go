@@ -45,7 +45,8 @@ type conn struct {
 	terminated atomic.Bool // terminate was called
 	notified   atomic.Bool // notify was called
 
-	metered context.Context //nolint:containedctx // ctx with the session's meter; nil before its first statement
+	metered  context.Context //nolint:containedctx // ctx with the session's meter; nil before its first statement
+	requests *query.Requests // of the session, from then on
 
 	// peerTimer calls watchPeer periodically while statements run. It stops itself, so that a statement need not reset it.
 	peerTimer *time.Timer
@@ -110,8 +111,8 @@ func (n countingConn) read(b []byte) (int, error) {
 		defer account.Begin(c.metered).End(account.Client)
 		return n.Conn.Read(b)
 	}
-	if c.session != nil {
-		c.session.EndRequest()
+	if c.requests != nil {
+		c.requests.End()
 	}
 	return n.Conn.Read(b)
 }
@@ -360,8 +361,8 @@ func (c *conn) beginStatement() context.Context {
 		c.setPeerTimer()
 	}
 	if c.metered == nil {
-		c.metered = c.session.Metered(c.ctx)
-		c.session.NoteArrivals(arrivalOf(c.net))
+		c.requests = query.RequestsOf(c.session, arrivalOf(c.net))
+		c.metered = c.requests.Metered(c.ctx)
 	}
 	return c.metered
 }

@@ -71,6 +71,7 @@ func hasDefaultAt(q *pgquery.SelectStmt, i int) bool {
 // a part of it is named.
 func (b *binder) insertColumns(t *catalog.Table, list []*pgquery.Node) (columns []int, err error) {
 	if len(list) == 0 {
+		columns = slices.Grow(columns, len(t.Columns))
 		for i, c := range t.Columns {
 			if !c.Hidden {
 				columns = append(columns, i)

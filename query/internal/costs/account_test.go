@@ -230,5 +230,13 @@ func TestAccountAddsUpByStatement(t *testing.T) {
 		}
 		plan := fmt.Sprintf("%s", s.run("explain analyze select pg_sleep(0.5), n from a where id = 7"))
 		require.Regexp(t, `time: clock on node 3 500\.\d+ ms, other_nodes on node 1 4\.\d+ ms.*execution: 504\.`, plan)
+		require.NotContains(t, plan, "earlier tries")
+
+		// The row has changed during the wait, so the statement is retried.
+		holder := c.connectTo(0)
+		holder.run("begin; update a set n = n + 1 where id in (7, 8)")
+		time.AfterFunc(time.Second, func() { holder.run("commit") })
+		plan = fmt.Sprintf("%s", s.run("explain analyze update a set n = n + (select n from a where id = 8) where id = 7"))
+		require.Regexp(t, `earlier tries: locks on node 1 \d{3,4}\.`, plan)
 	})
 }

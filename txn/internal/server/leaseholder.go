@@ -365,7 +365,7 @@ func (s *Leaseholder) writeHeader() mvcc.Header {
 // latches must be held until the command is applied. If the outcome is unknown, the lease ends, so
 // that the command cannot be applied later. ctx only has the account that gets the wait.
 func (s *Leaseholder) propose(ctx context.Context, b []byte) (mvcc.Answer, error) {
-	return s.decodeProposalResult(s.r.Propose(s.leadership, s.generation, consensus.Command{Data: b, Meter: account.Of(ctx)}))
+	return s.decodeProposalResult(s.r.Propose(account.With(s.leadership, ctx), s.generation, consensus.Command{Data: b}))
 }
 
 // proposeFor is propose for a request that waits at most until ctx ends. Its locks and latches are

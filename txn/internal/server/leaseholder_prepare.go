@@ -116,7 +116,7 @@ func (s *Leaseholder) proposeIntents(ctx context.Context, w *protocol.WriteReque
 			return mvcc.Answer{}, RefusalOf(err)
 		}
 	}
-	return s.proposeWithRiders(s.leadership, consensus.Command{Data: appendReceiptRecord(w.Receipt, appendEffect(c, w.Txn, e)), Meter: account.Of(ctx)}, h)
+	return s.proposeWithRiders(account.With(s.leadership, ctx), consensus.Command{Data: appendReceiptRecord(w.Receipt, appendEffect(c, w.Txn, e))}, h)
 }
 
 // hasIntentsOf reports whether the transaction has an intent at any key of a request.

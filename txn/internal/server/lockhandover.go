@@ -77,8 +77,8 @@ func (s *Leaseholder) recordTable(ctx context.Context) error {
 		return nil
 	}
 	h := s.header()
-	c := consensus.Command{Data: s.appendLockTable(mvcc.AppendHeader(nil, &h)), Format: protocol.FormatLockFence, Meter: account.Of(ctx)}
-	a, err := s.decodeProposalResult(s.r.Propose(s.leadership, s.generation, c))
+	c := consensus.Command{Data: s.appendLockTable(mvcc.AppendHeader(nil, &h)), Format: protocol.FormatLockFence}
+	a, err := s.decodeProposalResult(s.r.Propose(account.With(s.leadership, ctx), s.generation, c))
 	if errors.Is(err, consensus.ErrUnknown) {
 		return errLeaseEnded // the request has no lock yet
 	}
