@@ -46,6 +46,8 @@ func TestAccountOfProcesses(t *testing.T) {
 		require.Greater(t, millis("state = 'cpu_wait' and cause_node = 2")-before, 0.5*float64(pause.Milliseconds()), sql)
 	}
 
+	require.Len(t, f.query(1, blocks(t, "monitoring.md", "Where the time goes", "sql")[0]), 10)
+
 	rows := f.query(2, "select node, cpus > 0 and cpu_time > 0 and machine_cpu_time > 0 and heap_limit_bytes > 0, machine from phantom_stat_nodes order by 1")
 	require.Equal(t, [][][]byte{{[]byte("1"), []byte("t"), rows[0][2]}, {[]byte("2"), []byte("t"), rows[0][2]}}, rows)
 	data, err := hex.DecodeString(string(f.query(1, "select encode(phantom_cpu_profile(2, 0.05), 'hex')")[0][0]))

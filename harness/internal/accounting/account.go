@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
@@ -28,20 +27,20 @@ type Account struct {
 // A State is the name of an account.State.
 type State string
 
-// StateOf returns the name of a state.
-func StateOf(s account.State) State { return State(s.String()) }
+// StateOf returns the name of an account.State. benchgate reads accounts, and imports no package of the database.
+func StateOf(s fmt.Stringer) State { return State(s.String()) }
 
 // The states. Client is the time outside the server: the client's own work, and the network to it.
-var (
-	Running     = StateOf(account.Running)
-	CPUWait     = StateOf(account.CPUWait)
-	Locks       = StateOf(account.Locks)
-	Admission   = StateOf(account.Admission)
-	StorageRead = StateOf(account.StorageRead)
-	LogSync     = StateOf(account.LogSync)
-	OtherNodes  = StateOf(account.OtherNodes)
-	Clock       = StateOf(account.Clock)
-	Client      = StateOf(account.Client)
+const (
+	Running     State = "running"
+	CPUWait     State = "cpu_wait"
+	Locks       State = "locks"
+	Admission   State = "admission"
+	StorageRead State = "storage_read"
+	LogSync     State = "log_sync"
+	OtherNodes  State = "other_nodes"
+	Clock       State = "clock"
+	Client      State = "client"
 )
 
 // States lists the states in the order in which pages show them.

@@ -32,12 +32,15 @@ func (o *applyOptions) defineApplyFlags(fs *flag.FlagSet) {
 	fs.DurationVar(&o.every, "every", 0, "with --apply: begin a round after each `duration`, until an interrupt")
 	fs.DurationVar(&o.watch, "watch", 5*time.Minute, "with --apply: `duration` for which the application is watched before a build, and after it")
 	fs.DurationVar(&o.maxIdle, "max-idle", 7*24*time.Hour, "with --apply: remove an index of tune that was not used for this `duration`")
-	fs.IntVar(&o.limits.MaxIndexes, "max-indexes", 10, "with --apply: maximum `number` of indexes of tune in the database, including earlier ones")
+	fs.IntVar(&o.limits.MaxIndexes, "max-indexes", 10, "with --apply: maximum `number` of indexes of tune in the database, including earlier ones; 0 builds none")
 	o.limits.MaxBytes = 1 << 30
 	fs.Func("max-space", "with --apply: maximum `size` of these indexes together (default 1GiB)", func(text string) error {
 		bytes, err := bytesize.Parse(text)
+		if err != nil || bytes < 0 {
+			return errors.New("expected a size such as 2GiB")
+		}
 		o.limits.MaxBytes = int64(bytes)
-		return err
+		return nil
 	})
 }
 

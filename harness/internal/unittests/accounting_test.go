@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 )
 
@@ -35,6 +36,14 @@ func withCPUs(a *accounting.Account, each, machine float64) *accounting.Account 
 		a.Nodes[i].UsedCPUs, a.Nodes[i].MachineUsedCPUs = each, machine
 	}
 	return a
+}
+
+func TestStatesAreThoseOfTheNodes(t *testing.T) {
+	var want []accounting.State
+	for s := range account.States {
+		want = append(want, accounting.StateOf(s))
+	}
+	require.Equal(t, want, accounting.States)
 }
 
 func TestTheBottleneckIsTheLargestPart(t *testing.T) {

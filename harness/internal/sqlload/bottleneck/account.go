@@ -2,7 +2,6 @@ package bottleneck
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/accounting"
@@ -103,7 +102,7 @@ func (l *Load) calls() (n int64) {
 // addClientTime adds the time of the clients that the server has not seen. roundTrip is the least time of an empty request.
 func (e *Evidence) addClientTime(a *accounting.Account, roundTrip time.Duration) {
 	for _, s := range e.Statements {
-		if strings.HasPrefix(s.Text, `\sleep`) {
+		if isPause(s.Text) {
 			a.Add(accounting.Part{Statement: s.Short(shownCharacters), State: accounting.Client, Time: s.Total})
 		}
 	}

@@ -20,7 +20,9 @@ import (
 // A Server is the target of a load.
 type Server struct {
 	// Config is that of the load's connections. Their application_name tells them from other sessions.
-	Config       *pgconn.Config
+	Config *pgconn.Config
+	// OtherConfigs are those for other nodes, which may have other names.
+	OtherConfigs []*pgconn.Config
 	IsPostgreSQL bool
 	// AlwaysProfiles asks for the CPU profile of PhantomDB's nodes even if the load hardly needs CPUs.
 	AlwaysProfiles bool

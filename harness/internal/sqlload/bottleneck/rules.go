@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/accounting"
@@ -122,6 +123,10 @@ func (e *Evidence) findingOf(b *accounting.Bottleneck) finding.Finding {
 		}
 	case accounting.KindClients:
 		f.Test = finding.Test{Flags: closedLoop(2 * e.Clients), Expect: "twice the clients get nearly twice as much done"}
+		if isPause(b.Statement) {
+			f.Summary, f.Next = "Most time passes outside the server: in the pauses of the script.", "Shorten the pauses, or use more clients."
+			f.Test.Expect += ", unless they hold locks during the pauses"
+		}
 	}
 	return f
 }
@@ -151,6 +156,8 @@ func (e *Evidence) describeRoundTrips(f *finding.Finding) {
 		f.Kind = "round-trips"
 	}
 }
+
+func isPause(statement string) bool { return strings.HasPrefix(statement, `\sleep`) }
 
 func (e *Evidence) isWorthExplaining() bool { return e.IsAtLimit || e.latency() >= noticeable }
 
@@ -203,7 +210,7 @@ func (e *Evidence) describeLocks(f *finding.Finding, b *accounting.Bottleneck) {
 	switch {
 	case w.Blocker != "":
 		f.Summary, f.Evidence = "Transactions wait for a lock"+b.Where()+" that another program holds.", append(f.Evidence, w.Blocker)
-		f.Next, f.Test = "End or shorten the transaction of that session.", finding.Test{Flags: []string{"-r"}, Expect: "without that session the statement is fast"}
+		f.Next, f.Test = "End or shorten the transaction of that session.", finding.Test{Flags: append(closedLoop(e.Clients), "-r"), Expect: "without that session the statement is fast"}
 	case w.OtherLocks > w.RowLocks:
 		f.Summary, f.Next = "Transactions wait for table or advisory locks"+b.Where()+".", "Take a weaker or narrower lock, or take it later in the transaction."
 	case e.IsPostgreSQL && w.RowLocks == 0:
@@ -211,6 +218,9 @@ func (e *Evidence) describeLocks(f *finding.Finding, b *accounting.Bottleneck) {
 	default:
 		f.Kind, f.Summary = "hot-row", "Transactions queue for the same rows"+b.Where()+"."
 		f.Next = "Spread these updates over more rows, or make them the last statement before the commit."
+		if slices.ContainsFunc(e.Statements, func(s statementtimes.Statement) bool { return isPause(s.Text) }) {
+			f.Next += ` A \sleep between the update and the commit holds the lock too.`
+		}
 	}
 	b.AddHolders(f)
 }

@@ -121,3 +121,9 @@ func TestStatementsOfOtherProgramsAreLeftOut(t *testing.T) {
 		require.Equal(t, want, a.Total(), ours)
 	}
 }
+
+func TestAPauseIsNoRoundTrip(t *testing.T) {
+	e := atLimit(accounting.Client)
+	e.Account.Parts[0].Statement = `\sleep`
+	require.Contains(t, Judge(e)[0].Summary, "pauses of the script")
+}

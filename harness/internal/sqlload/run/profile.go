@@ -24,7 +24,7 @@ func (r *Run) profile(ctx context.Context, measure func()) {
 		}
 	})()
 	if cfg.seeksBottleneck(res.Server) {
-		observer = bottleneck.Observe(observing, bottleneck.Server{Config: cfg.Nodes[0], IsPostgreSQL: res.Server.IsPostgreSQL()})
+		observer = bottleneck.Observe(observing, bottleneck.Server{Config: cfg.Nodes[0], OtherConfigs: cfg.Nodes[1:], IsPostgreSQL: res.Server.IsPostgreSQL()})
 	}
 	clients.takeStatements() // those of the warm-up
 	begin, before := time.Now(), clients.effort()

@@ -112,7 +112,7 @@ func readRecord(dir, database string) (*record, error) {
 	case json.Unmarshal(text, r) != nil || r.Schema != recordSchema:
 		return nil, fmt.Errorf("%s is no record that this version can read: restore it, or choose another --dir", r.path)
 	case r.Database != database:
-		return nil, fmt.Errorf("%s is the record of %s, and this is %s: choose another --dir", r.path, r.Database, database)
+		return nil, fmt.Errorf("%s is the record of %s, and this is %s: check the address, or choose another --dir", r.path, r.Database, database)
 	}
 	return r, nil
 }
