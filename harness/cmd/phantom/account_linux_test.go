@@ -4,8 +4,8 @@ package main
 
 import (
 	"encoding/hex"
+	"fmt"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -27,8 +27,8 @@ func TestAccountOfProcesses(t *testing.T) {
 	}
 	f.query(1, "create table t (id int primary key, v text); insert into t select i, md5(i::text) from generate_series(1, 50000) i")
 	f.query(1, "create index on t (v)") // it goes to a file at once
-	f.query(1, "create table docs (id int primary key, body text)")
-	f.query(1, "insert into docs select i, (select string_agg(md5((i * 200 + j)::text), '') from generate_series(1, 200) j) from generate_series(1, 500) i")
+	f.query(1, `create table docs (id int primary key, body text);
+		insert into docs select i, s from generate_series(1, 1600) i, (select string_agg(md5(j::text), '') s from generate_series(1, 200) j) x`) // so does this
 
 	// A paused node makes its own client wait in the socket, and another node's client in a call.
 	const pause = 300 * time.Millisecond
@@ -62,12 +62,13 @@ func TestAccountOfProcesses(t *testing.T) {
 	f.begin(1)
 	f.Start(2)
 	require.True(t, f.AwaitServing(1))
-	f.query(1, "select v from t where v = '"+strings.Repeat("7", 32)+"'")
-	require.Positive(t, millis("query like 'select v from t%' and state = 'storage_read'"))
-
-	// A large value is read apart from its row, which is in the cache by then.
-	f.query(1, "select count(*), max(id) from docs where id % 2 = 0")
-	f.query(1, "select id from docs where id = 250")
-	f.query(1, "select length(body) from docs where id = 250")
-	require.Positive(t, millis("query like 'select length(body)%' and state = 'storage_read'"))
+	// A large value is read apart from its row, which is in the cache by then. The first call of each statement is metered.
+	f.query(1, "select max(id + 1) from docs")
+	for i := 1; i <= 40; i++ {
+		f.query(1, fmt.Sprintf("select id from docs where id = %d", 40*i))
+		f.query(1, fmt.Sprintf("select length(body) as large%d from docs where id = %d", i, 40*i))
+		f.query(1, fmt.Sprintf("select v as entry%d from t where v = md5('%d')", i, i))
+	}
+	require.Positive(t, millis("query like '% as entry%' and state = 'storage_read'"))
+	require.Positive(t, millis("query like '% as large%' and state = 'storage_read'"))
 }

@@ -60,6 +60,9 @@ func wordsIn(pattern, text string) (words []string) {
 // checkNames returns an error if a query names a metric, a label or a label's value that does not exist. The whole query can have data
 // all the same, if the name is in a grouping, a negation or one side of a set operator.
 func (p prometheus) checkNames(query string) (err error) {
+	if vector, scalar, found := strings.Cut(query, " / scalar("); found { // a scalar needs none of the vector's labels
+		return errors.Join(p.checkNames(vector), p.checkNames(scalar))
+	}
 	grouping := wordsIn(`\b(?:by|on|without|ignoring) ?\((.*?)\)`, query)
 	for _, selector := range regexp.MustCompile(`\w+\{.*?\}|\bphantom\w+`).FindAllString(query, -1) {
 		labels := slices.DeleteFunc(slices.Clone(grouping), func(name string) bool { return name == "le" && !strings.Contains(selector, "_bucket") })
