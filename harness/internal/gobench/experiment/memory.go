@@ -147,7 +147,9 @@ func (u memoryUnit) judge(pairs []gate.Pair) *gate.Row {
 	}
 	exceeds := func(high, low float64) bool { return high > low*(1+u.threshold) && high > low+u.least }
 	r := &gate.Row{Unit: u.name, Class: gate.Counter, Verdict: gate.Equivalent, Pairs: len(pairs), Base: stats.Median(base), Head: stats.Median(head), Floor: gate.Share(u.threshold), P: 1}
-	if u.name == keptUnit { // less is the noise of the runtime
+	differs := exceeds(r.Head, r.Base) || exceeds(r.Base, r.Head)
+	// Less is the noise of the runtime. Two close values on either side of that limit stay, or they would seem far apart.
+	if u.name == keptUnit && (differs || max(r.Base, r.Head) < u.least) {
 		r.Base, r.Head = zeroBelow(r.Base, u.least), zeroBelow(r.Head, u.least)
 	}
 	r.Detectable = r.Floor
@@ -165,7 +167,7 @@ func (u memoryUnit) judge(pairs []gate.Pair) *gate.Row {
 		r.Verdict, r.Confirmed, r.P = gate.Improve, true, 0
 	case isWorse || isBetter:
 		r.Verdict, r.Unconfirmed, r.Note = gate.Inconclusive, isWorse, "may differ, and there was no time to measure it again"
-	case exceeds(r.Head, r.Base) || exceeds(r.Base, r.Head):
+	case differs:
 		r.Verdict = gate.Inconclusive
 	}
 	return r
