@@ -62,7 +62,7 @@ func Judge(e *Evidence) []finding.Finding {
 	case largest == nil:
 	case len(leading) > 0 && largest.Kind != accounting.KindOtherPrograms:
 		leading[0].Evidence = append(leading[0].Evidence, largest.Locate()...)
-	case e.IsAtLimit || e.Late != "" || e.isWorthNaming(largest.Kind):
+	case e.IsAtLimit || e.Late != "" || e.isWorthNaming(largest):
 		leading = append(leading, e.findingOf(largest))
 	}
 	return append(leading, others...)
@@ -74,12 +74,14 @@ func isOutsideOfStatements(b *accounting.Bottleneck) bool {
 	return b != nil && slices.Contains([]accounting.Kind{accounting.KindSyncs, accounting.KindStarved, accounting.KindClock}, b.Kind)
 }
 
-// isWorthNaming reports whether a load below its limit gets a kind of bottleneck.
-func (e *Evidence) isWorthNaming(kind accounting.Kind) bool {
-	switch kind {
+// isWorthNaming reports whether a load below its limit gets a bottleneck.
+func (e *Evidence) isWorthNaming(b *accounting.Bottleneck) bool {
+	switch b.Kind {
 	case accounting.KindLocks, accounting.KindStarved: // unlike syncs and round trips, no healthy system needs them
 		return e.latency() >= noticeable
-	case accounting.KindCPU, accounting.KindClients, accounting.KindNone:
+	case accounting.KindClients: // the user has asked for the pauses
+		return e.latency() >= slow && !isPause(b.Statement)
+	case accounting.KindCPU, accounting.KindNone:
 		return false
 	}
 	return e.latency() >= slow

@@ -65,6 +65,8 @@ func TestFirstFinding(t *testing.T) {
 		{"none", running, func(e *Evidence) { e.Account = nil }},
 		{"syncs", accounting.LogSync, func(e *Evidence) { e.IsAtLimit = false }},
 		{"", accounting.LogSync, func(e *Evidence) { e.IsAtLimit, e.Transactions = false, 10_000 }},
+		{"clients", accounting.Client, func(e *Evidence) { e.IsAtLimit = false }},
+		{"", accounting.Client, func(e *Evidence) { e.IsAtLimit, e.Account.Parts[0].Statement = false, `\sleep` }},
 		{"starved", accounting.CPUWait, func(e *Evidence) {
 			e.IsAtLimit, e.Transactions, e.Account.Nodes = false, 3000, []accounting.Node{{ID: 2, CPUs: 4, UsedCPUs: 0.1, MachineCPUs: 4, MachineUsedCPUs: 0.2}}
 		}},
