@@ -25,6 +25,9 @@ func (b *Bottleneck) Finding(isClosedLoop bool) finding.Finding {
 	if b.Statement != "" {
 		f.Evidence = append(f.Evidence, fmt.Sprintf("%s of it in: %s", Percent(b.StatementShare), b.Statement))
 	}
+	if b.Kind == KindOtherPrograms && slices.ContainsFunc(b.parts, func(p Part) bool { return p.State == LogSync }) {
+		f.Evidence = append(f.Evidence, "the syncs count too: they are short, and their threads also wait for a CPU")
+	}
 	f.Evidence = append(f.Evidence, b.resourceEvidence()...)
 	for _, n := range a.Nodes {
 		if n.Problems != "" {

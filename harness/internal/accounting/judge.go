@@ -123,8 +123,13 @@ func (a *Account) classifier() func(Part) Kind {
 	if _, hasServer := causes[0]; !hasServer && a.Generator != nil && a.isTakenByOthers(*a.Generator) {
 		causes[0] = KindOtherPrograms
 	}
+	areSyncsCPUWaits := a.areSyncsLikeCPUWaits()
 	return func(p Part) Kind {
 		switch p.State {
+		case LogSync:
+			if areSyncsCPUWaits && causes[p.Node] == KindOtherPrograms {
+				return KindOtherPrograms
+			}
 		case CPUWait:
 			return cmp.Or(causes[p.Node], KindCPU)
 		case Running:
@@ -135,6 +140,14 @@ func (a *Account) classifier() func(Part) Kind {
 }
 
 func causeOf(p Part) uint64 { return p.Node }
+
+// areSyncsLikeCPUWaits reports whether waits for a CPU can explain the time of the syncs. A sync wakes several threads, most of them the
+// kernel's, and no node sees their waits. On full CPUs these take up to a time slice or two, and a few times the node's other waits.
+func (a *Account) areSyncsLikeCPUWaits() bool {
+	const timeSlices, wakeUps = 8 * time.Millisecond, 4
+	syncs := a.ShareOf(LogSync)
+	return syncs*float64(a.Total()) <= float64(timeSlices)*float64(a.Operations) && syncs <= wakeUps*a.ShareOf(CPUWait)
+}
 
 // mainNodes returns the nodes of some parts, by their IDs. It leaves out those with less than a fourth of the first one's time.
 func mainNodes(parts []Part, nodeOf func(Part) uint64) (nodes []uint64) {

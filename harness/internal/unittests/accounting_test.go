@@ -59,6 +59,8 @@ func TestTheBottleneckIsTheLargestPart(t *testing.T) {
 		nodes   []uint64
 	}{
 		"a slow disk on a busy machine": {withCPUs(accountOf(append(waits, accounting.Part{State: accounting.LogSync, Node: 2, Time: 150})...), 0.1, 2), accounting.KindSyncs, []uint64{2}},
+		"syncs that wait for a CPU":     {withCPUs(accountOf(append(onAllNodes(accounting.CPUWait, 1), onAllNodes(accounting.LogSync, 2)...)...), 0.1, 2), accounting.KindOtherPrograms, all},
+		"the same with free CPUs":       {accountOf(append(onAllNodes(accounting.CPUWait, 1), onAllNodes(accounting.LogSync, 2)...)...), accounting.KindSyncs, all},
 		"other programs":                {withCPUs(accountOf(waits...), 0.1, 2), accounting.KindOtherPrograms, all},
 		"the nodes' own work":           {withCPUs(accountOf(waits...), 0.6, 2), accounting.KindCPU, all},
 		"a paused node":                 {accountOf(append(waits, accounting.Part{State: accounting.CPUWait, Node: 3, Time: 300})...), accounting.KindStarved, []uint64{3}},
