@@ -303,7 +303,7 @@ func (st *statement) replayStep(ctx context.Context) (*Result, error) {
 		err = s.fail(s.forwarding.deliverEnd(ctx, b.reply))
 	}
 	rest := b.takeTiming(nil, true)
-	failed := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Timing: &rest, HasFailed: true, HasWaited: endsAWait(err, rest.Took)}
+	failed := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Timing: &rest, HasFailed: true, HasRun: showsThatItRan(err, rest.Took)}
 	_, s.observed.key = s.engine.statements.Count(&failed, nil, s.observed.key)
 	s.observed.logIfSlow(st, &monitor.Call{SQL: st.sql}, err) // a replay must not commit the steps before it
 	s.endStatement(ctx)

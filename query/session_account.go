@@ -81,11 +81,7 @@ func (r *Requests) Metered(ctx context.Context) context.Context {
 }
 
 // End tells the session that its results are sent. The server calls it before it reads a request.
-func (r *Requests) End() {
-	if r.account.isTail {
-		(*observedSession)(r).endTail()
-	}
-}
+func (r *Requests) End() { (*observedSession)(r).endTail() }
 
 // isOutermost reports whether the running statement has an account of its own.
 func (o *observedSession) isOutermost(depth int) bool {
@@ -119,9 +115,7 @@ func (o *observedSession) startAccount(now time.Time) {
 		return
 	}
 	a := o.ownAccount()
-	if a.isTail {
-		o.endTail()
-	}
+	o.endTail()
 	a.began = now.UnixNano()
 	a.timing.Backlog += a.takeBacklog()
 }
@@ -211,7 +205,13 @@ func (o *observedSession) carryToNext(took time.Duration) { o.ownAccount().omitt
 
 // endTail adds the transfer of the last statement's rows to its account.
 func (o *observedSession) endTail() {
-	a, now := o.ownAccount(), time.Now()
+	if o.account.isTail {
+		o.chargeTail()
+	}
+}
+
+func (o *observedSession) chargeTail() {
+	a, now := o.account, time.Now()
 	a.isTail = false
 	o.session.engine.statements.AddTime(o.entry, o.stopAccount(now.Sub(a.tailBegan), now))
 	o.finishAccount(false)

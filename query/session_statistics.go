@@ -81,7 +81,7 @@ func (o *observedSession) countCall(st *statement, took time.Duration, cost clus
 	if r != nil {
 		rows = max(len(r.Rows), r.Changed)
 	}
-	call := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Took: took, Rows: rows, Cost: cost, Timing: t, HasFailed: err != nil, HasWaited: err != nil && endsAWait(err, took)}
+	call := monitor.Call{Login: s.identity.Login, Database: s.Client.Database, SQL: st.sql, Scan: st.scan, Took: took, Rows: rows, Cost: cost, Timing: t, HasFailed: err != nil, HasRun: err != nil && showsThatItRan(err, took)}
 	o.logIfSlow(st, &call, err)
 	s.db.counters.AddReturned(rows)
 	if t == nil {
@@ -95,9 +95,9 @@ func (o *observedSession) countCall(st *statement, took time.Duration, cost clus
 	}
 }
 
-// endsAWait reports whether an error is a timeout, a cancellation, a conflict or a refusal of admission, or has come so late that the
-// statement has run.
-func endsAWait(err error, took time.Duration) bool {
+// showsThatItRan reports whether an error proves that its statement was valid SQL. It is a timeout, a cancellation, a conflict or a refusal
+// of admission, or has come late.
+func showsThatItRan(err error, took time.Duration) bool {
 	const late = 100 * time.Millisecond
 	code := sqlstate.Of(err)
 	if took >= late && !strings.HasPrefix(string(code), "42") { // a wrong name can also wait, for a lock or the catalog

@@ -54,7 +54,10 @@ const majority, leadFactor = 0.5, 1.5
 
 // Judge returns the bottleneck of an account, nil if that is empty.
 func (a *Account) Judge() *Bottleneck {
-	kindOf := a.classifier()
+	return a.judge(a.classifier())
+}
+
+func (a *Account) judge(kindOf func(Part) Kind) *Bottleneck {
 	kinds := groupBy(a.Parts, kindOf)
 	if len(kinds) == 0 {
 		return nil
@@ -93,7 +96,7 @@ const minHolderWait = 10 * time.Millisecond
 func (a *Account) slowHolders(kindOf func(Part) Kind) *Bottleneck {
 	rest := *a
 	rest.Parts = slices.DeleteFunc(slices.Clone(a.Parts), func(p Part) bool { return kindOf(p) == KindLocks || kindOf(p) == KindAdmission })
-	b := rest.Judge()
+	b := rest.judge(kindOf)
 	if b == nil || !slices.Contains([]Kind{KindSyncs, KindNetwork, KindStarved, KindStorage}, b.Kind) || total(b.parts) < minHolderWait*time.Duration(a.Operations) {
 		return nil
 	}

@@ -77,7 +77,7 @@ func (b *bed) accountInNodes(ctx context.Context, function string, kind nodeload
 	}
 	request := b.request(kind, b.AccountLength())
 	request.IsMetered = true
-	observer := bottleneck.Observe(ctx, bottleneck.Server{Config: cfg.Nodes[0], AlwaysProfiles: true, ShortLength: request.Length})
+	observer := bottleneck.Observe(ctx, bottleneck.Server{Nodes: cfg.Nodes, AlwaysProfiles: true, ShortLength: request.Length})
 	replies, err := b.askNodes(ctx, request, b.Clients)
 	e := observer.Finish(ctx, bottleneck.Load{Clients: b.Clients, Elapsed: request.Length})
 	if err != nil || e.Account == nil {

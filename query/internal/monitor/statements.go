@@ -96,9 +96,9 @@ type Call struct {
 	Timing *Timing
 	// HasFailed keeps the call out of pg_stat_statements, but not out of the account.
 	HasFailed bool
-	// HasWaited says that it has failed while it waited. Only then does a statement that has never succeeded get an entry: a typing error
+	// HasRun says that it was valid, and has failed later. Only then does a statement that has never succeeded get an entry: a typing error
 	// may have a password in any place.
-	HasWaited bool
+	HasRun bool
 }
 
 // Find returns the entry of a statement that is scanned, nil if it has none. key is a buffer for the key, which is returned.
@@ -120,10 +120,10 @@ func (c *Statements) Count(call *Call, entry *StatementCount, key []byte) (*Stat
 		return entry, key
 	}
 	// Other statements may have run for this one, or it has ended before its scan.
-	isScanned := call.Scan.Scanned(call.SQL) || ((!call.HasFailed || call.HasWaited) && call.Scan.Scan(call.SQL) == nil)
+	isScanned := call.Scan.Scanned(call.SQL) || ((!call.HasFailed || call.HasRun) && call.Scan.Scan(call.SQL) == nil)
 	if text := call.Scan.Text(); isScanned && len(text) > 0 && len(text) <= maxStatementText {
 		entry, key = c.Find(call.Login, call.Database, call.Scan, key)
-		if entry == nil && (!call.HasFailed || call.HasWaited) {
+		if entry == nil && (!call.HasFailed || call.HasRun) {
 			entry = c.countersFor(call, string(key))
 		}
 		if entry != nil && entry.count(call) {

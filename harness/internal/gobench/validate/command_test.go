@@ -81,7 +81,7 @@ func TestVerdictsAndStatuses(t *testing.T) {
 		says    string
 	}{
 		{"all pass", linear, nil, 0, "", "\n13 pass\n"},
-		{"a miss", only("Transactions", slow), nil, 1, baseline.Miss, "bottleneck: transactions, throughput, has the least headroom"},
+		{"a miss", only("Transactions", slow), nil, 1, baseline.Miss, "bottleneck: transactions, throughput, misses its baseline"},
 		{"the worst miss", only("Transactions", "4e7 avg-ns 500 ops/s"), nil, 1, baseline.Miss, "bottleneck: transactions, throughput"},
 		{"a miss without a cause", only("Transactions", "4e7 avg-ns 500 ops/s"), nil, 1, baseline.Miss, "Nothing says where the time went"},
 		{"busy", only("Transactions", slow+" 0.9 other-cpu"), nil, 3, baseline.Busy, "transactions: other programs took 90 % of the CPU time"},

@@ -85,7 +85,7 @@ func (v *validation) explain(r *record, set *results.Set) {
 		d, state := diagnoses[x], "misses its baseline"
 		if x.Unit == "ops/s" && x.Change.hasLost() && x.Verdict == baseline.Miss {
 			state = "has regressed"
-		} else if x == tightest[0] {
+		} else if x == tightest[0] && x.Verdict != baseline.Miss {
 			state = "has the least headroom"
 		}
 		if r.Bottleneck == nil {

@@ -241,6 +241,10 @@ var verdictPhrases = map[baseline.Verdict]string{
 func (r *record) describeTallies() string {
 	var parts []string
 	for _, t := range r.tallies() {
+		if t.Verdict == baseline.Known {
+			parts = append(parts, textfmt.Count(t.Count, "known miss", "known misses"))
+			continue
+		}
 		parts = append(parts, fmt.Sprintf("%d %s", t.Count, cmp.Or(verdictPhrases[t.Verdict], string(t.Verdict))))
 	}
 	if len(parts) == 1 {

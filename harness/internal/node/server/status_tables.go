@@ -181,7 +181,7 @@ func describePart(span meta.Span, first, last *relation) string {
 	return fmt.Sprintf(", buckets %d to %d of %d", from, to-1, last.group.Buckets)
 }
 
-// A relationCache keeps the relationMap of the cluster while somebody reads the status page. The last one stays during an outage of the
+// A relationCache keeps the relationMap of the cluster while a client reads the status page. The last one stays during an outage of the
 // catalog, when the names matter most.
 type relationCache struct {
 	known  atomic.Pointer[relationMap]

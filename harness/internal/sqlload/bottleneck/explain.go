@@ -25,7 +25,7 @@ func (o *Observer) explainSlowest(ctx context.Context, e *Evidence) (plans []Pla
 	if err != nil {
 		return nil
 	}
-	tracer, err := trace.Open(ctx, o.server.Config, queryTimeout)
+	tracer, err := trace.Open(ctx, o.server.Nodes[0], queryTimeout)
 	if err != nil {
 		return nil
 	}

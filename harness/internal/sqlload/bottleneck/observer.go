@@ -19,10 +19,8 @@ import (
 
 // A Server is the target of a load.
 type Server struct {
-	// Config is that of the load's connections. Their application_name tells them from other sessions.
-	Config *pgconn.Config
-	// OtherConfigs are those for other nodes, which may have other names.
-	OtherConfigs []*pgconn.Config
+	// Nodes are the addresses of the load's connections. Their application names tell them from other sessions. The first is observed.
+	Nodes        []*pgconn.Config
 	IsPostgreSQL bool
 	// AlwaysProfiles asks for the CPU profile of PhantomDB's nodes even if the load hardly needs CPUs.
 	AlwaysProfiles bool
@@ -92,7 +90,7 @@ func Observe(ctx context.Context, s Server) *Observer {
 
 // connect returns nil if the server refuses a connection.
 func (o *Observer) connect(ctx context.Context) *pgconn.PgConn {
-	config := o.server.Config.Copy()
+	config := o.server.Nodes[0].Copy()
 	config.RuntimeParams["application_name"] = "phantom advice"
 	config.OnNotice = noteWarning
 	conn, err := sqladdress.Connect(ctx, config)
@@ -115,7 +113,7 @@ func leastRoundTrip(ctx context.Context, conn *pgconn.PgConn) (least time.Durati
 
 // localBackend returns the observer's process of a PostgreSQL on this machine, or 0.
 func (o *Observer) localBackend() int {
-	if o.conn == nil || !o.server.IsPostgreSQL || !sqladdress.IsLocal(o.server.Config) {
+	if o.conn == nil || !o.server.IsPostgreSQL || !sqladdress.IsLocal(o.server.Nodes[0]) {
 		return 0
 	}
 	return int(o.conn.PID())

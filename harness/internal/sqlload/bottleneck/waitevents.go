@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
@@ -36,15 +34,25 @@ type Activity struct {
 
 const (
 	sessionsQuery = `select wait_event_type, wait_event, query from pg_stat_activity
-		where application_name = $1 and datname = current_database() and backend_type = 'client backend' and state = 'active'`
+		where application_name = any ($1) and datname = current_database() and backend_type = 'client backend' and state = 'active'`
 	blockerQuery = `select b.pid, b.application_name, b.query from pg_stat_activity w, pg_stat_activity b
-		where w.application_name = $1 and w.wait_event_type = 'Lock' and b.application_name <> $1 and b.pid = any (pg_blocking_pids(w.pid)) limit 100`
+		where w.application_name = any ($1) and w.wait_event_type = 'Lock' and b.application_name <> all ($1) and b.pid = any (pg_blocking_pids(w.pid)) limit 1`
 )
+
+// applicationNames returns those of the load as the text of an array.
+func (s Server) applicationNames() []byte {
+	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+	names := make([]string, len(s.Nodes))
+	for i, c := range s.Nodes {
+		names[i] = `"` + escape.Replace(c.RuntimeParams["application_name"]) + `"`
+	}
+	return []byte("{" + strings.Join(names, ",") + "}")
+}
 
 // sampleSessions counts what the sessions of the load do now.
 func (o *Observer) sampleSessions(ctx context.Context) {
-	w, name := &o.waits, []byte(o.server.Config.RuntimeParams["application_name"])
-	rows, err := sqlrows.Query(ctx, o.conn, sessionsQuery, name)
+	w, names := &o.waits, o.server.applicationNames()
+	rows, err := sqlrows.Query(ctx, o.conn, sessionsQuery, names)
 	if err != nil {
 		return
 	}
@@ -56,10 +64,7 @@ func (o *Observer) sampleSessions(ctx context.Context) {
 	if w.RowLocks+w.OtherLocks == locked || w.Blocker != "" || w.Samples%4 != 1 { // pg_blocking_pids locks the lock table
 		return
 	}
-	rows, _ = sqlrows.Query(ctx, o.conn, blockerQuery, name)
-	rows = slices.DeleteFunc(rows, func(r sqlrows.Row) bool {
-		return slices.ContainsFunc(o.server.OtherConfigs, func(c *pgconn.Config) bool { return c.RuntimeParams["application_name"] == r[1] })
-	})
+	rows, _ = sqlrows.Query(ctx, o.conn, blockerQuery, names)
 	if len(rows) > 0 {
 		w.Blocker = fmt.Sprintf("session %s (%s) held the lock, last in: %s", rows[0][0], short(rows[0][1]), short(sqllex.WithoutValues(rows[0][2])))
 	}

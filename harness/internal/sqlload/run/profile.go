@@ -24,7 +24,7 @@ func (r *Run) profile(ctx context.Context, measure func()) {
 		}
 	})()
 	if cfg.seeksBottleneck(res.Server) {
-		observer = bottleneck.Observe(observing, bottleneck.Server{Config: cfg.Nodes[0], OtherConfigs: cfg.Nodes[1:], IsPostgreSQL: res.Server.IsPostgreSQL()})
+		observer = bottleneck.Observe(observing, bottleneck.Server{Nodes: cfg.Nodes, IsPostgreSQL: res.Server.IsPostgreSQL()})
 	}
 	clients.takeStatements() // those of the warm-up
 	begin, before := time.Now(), clients.effort()
@@ -65,7 +65,7 @@ func (r *Run) loadSince(begin time.Time, before effort) bottleneck.Load {
 // MeasureAccount runs a short closed loop on PhantomDB or PostgreSQL, only for its account and its CPU profile. It needs Options.Times.
 func (r *Run) MeasureAccount(ctx context.Context, length time.Duration) (*bottleneck.Evidence, error) {
 	observer := bottleneck.Observe(ctx, bottleneck.Server{
-		Config: r.config.Nodes[0], IsPostgreSQL: r.Result.Server.IsPostgreSQL(), AlwaysProfiles: true, ShortLength: length,
+		Nodes: r.config.Nodes, IsPostgreSQL: r.Result.Server.IsPostgreSQL(), AlwaysProfiles: true, ShortLength: length,
 	})
 	r.clients.takeStatements()
 	begin, before := time.Now(), r.clients.effort()
