@@ -57,6 +57,7 @@ type Leaseholder struct {
 	tableID         uint64        // of locks, see appendLockTable; guarded by recording once the lease has begun
 	isTableRecorded atomic.Bool   // the log names the lock table
 	lastGrant       atomic.Uint64 // see newGrant
+	lastBarrier     atomic.Uint64 // the index of the last barrier of serveBarriers
 
 	// leadership ends shortly after the node has ceased to lead the shard in this term, or when it is stalled. Proposals wait for
 	// their results until then, also after the lease: a transfer or a change of the span must not leave their outcome unknown.

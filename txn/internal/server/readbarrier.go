@@ -79,6 +79,9 @@ func (p *Participant) serveBarriers(ctx context.Context, from consensus.NodeID, 
 		if err != nil || s.confirmLease(ctx) != nil {
 			return nil, nil //nolint:nilerr // the leaseholders run the calls, and report any error
 		}
+		if s.lastBarrier.Swap(b.Index) != b.Index { // an entry without rows would keep a quiet replica behind for 100 ms
+			s.r.Node().Host().Expedite(consensus.GroupID(b.Shard), b.Index)
+		}
 		reply = reply.Append(b)
 	}
 	return reply, nil
