@@ -40,12 +40,11 @@ type Copy struct {
 	lookups        []defaultColumn // the columns of OIDs, whose queries convert their text
 	callsFunctions bool            // defaults call user-defined functions
 	filter         *plannedQuery   // WHERE, with a row as its parameters; may be nil
-	skipped        int             // rows that filter or a trigger has rejected
 	last           bool            // no other statement follows in its transaction
 	followed       bool            // another one does; neither is set if that is unknown, as in the extended protocol
 	added          int             // rows added so far
-	loaded         int             // those that a bulk.Writer has taken
-	// rows have not been written yet; bytes is their size.
+	result         Result          // counts those that neither filter nor a trigger has rejected
+	// rows have not been stored yet; bytes is their size.
 	rows       [][]value.Value
 	bytes      int
 	lines      []int           // the input line of each of rows
@@ -56,6 +55,7 @@ type Copy struct {
 	isAdmitted bool
 	// writer has a command if triggers or functions can see the rows. These are then pending until they are written.
 	writer   writer
+	steps    rowSteps
 	change   binder.Change // of the writer
 	st       *statement
 	progress *monitor.Progress
@@ -346,12 +346,16 @@ func (c *Copy) Add(ctx context.Context, row []value.Value) error {
 			return err
 		}
 	}
-	if keep, err := c.keeps(ctx, values); !keep || err != nil {
-		c.skipped++
+	line := cmp.Or(c.SourceLine, c.added)
+	keep, err := c.keeps(ctx, values)
+	if keep && c.writer.command != nil {
+		keep, err = c.writeRow(ctx, values, line)
+	}
+	if !keep {
 		c.progress.Rows.Add(-1)
 		return c.s.discloseRow(err, []plan.RequiredPrivilege{c.insertPrivilege()})
 	}
-	c.rows, c.lines = append(c.rows, values), append(c.lines, cmp.Or(c.SourceLine, c.added))
+	c.rows, c.lines = append(c.rows, values), append(c.lines, line)
 	c.bytes += rowwriter.RowMemoryBytes(row)
 	if len(c.rows) < rowwriter.RowsPerWrite && c.bytes < copyBytes {
 		if !c.isAdmitted && max(c.bytes, len(c.rows)*rowwriter.LockBytes) > c.s.engine.freeBytes() {
@@ -408,10 +412,12 @@ func (c *Copy) Done(ctx context.Context) (int, error) {
 		err = c.s.EndImplicitBlock(ctx)
 	}
 	if err != nil {
-		return c.added - c.skipped, c.s.discloseRow(err, []plan.RequiredPrivilege{c.insertPrivilege()})
+		return c.result.Changed, c.s.discloseRow(err, []plan.RequiredPrivilege{c.insertPrivilege()})
 	}
-	c.writer.count(catalog.Insert, c.loaded)
-	return c.added - c.skipped, nil
+	if c.writer.load != nil {
+		c.writer.count(catalog.Insert, c.result.Changed)
+	}
+	return c.result.Changed, nil
 }
 
 // publish makes the rows of a load visible: at once, or with the COMMIT of the transaction.

@@ -9,13 +9,10 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/bulk"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/internal/plexec"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
-	"github.com/phantomdb/phantomdb/query/internal/settings"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -23,60 +20,12 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// A compiledCompletion computes the generated columns of a table, and checks its domains, for rows that come from no plan.
-type compiledCompletion struct {
-	columns []int
-	program *exec.RowExpressions
-	calls   exec.Caller
-	err     error
-}
-
-// compileCompletion compiles the generated columns and the domain checks of a table. An error is part of the result.
-// The style of the session applies to the checks only.
-func compileCompletion(t *catalog.Table, style settings.TextStyle) *compiledCompletion {
-	bound, err := binder.BindRowCompletion(t)
-	if err != nil {
-		return &compiledCompletion{err: err}
-	}
-	for i, place := range bound.Places {
-		if t.Columns[place].Generated == "" {
-			bound.List[i] = style.ApplyToExpr(bound.List[i])
-		}
-	}
-	c := &compiledCompletion{columns: bound.Places, calls: plexec.CallsOf(t)}
-	c.program, c.err = exec.CompileRowExpressions(bound.List, bound.Columns, bound.Types)
-	return c
-}
-
 // writing returns a context in which the checks of the table and of its domains see the session.
 func (c *Copy) writing(ctx context.Context) context.Context {
 	if !rowwriter.ChecksUseSession(c.table) && !c.table.CompletesRows() {
 		return ctx
 	}
 	return c.s.writing(ctx, c.s.block.began)
-}
-
-// completeRows sets the generated columns of new rows, and checks their domains.
-func (s *stageRunner) completeRows(ctx context.Context, t *catalog.Table, rows [][]value.Value) error {
-	if !t.CompletesRows() || len(rows) == 0 {
-		return nil
-	}
-	style := s.st.session.settings.Now().TextStyle()
-	compiled := t.Derive(style.Key("completion"), func() any { return compileCompletion(t, style) }).(*compiledCompletion) //nolint:forcetypeassert // the callback returns this type
-	if compiled.err != nil || len(compiled.columns) == 0 {
-		return compiled.err
-	}
-	in := exec.Input{Now: s.now, Bucket: -1, Calls: compiled.calls}
-	computed := make([][]value.Value, len(rows))
-	if err := compiled.program.Eval(ctx, &in, rows, computed); err != nil {
-		return err
-	}
-	for i, row := range rows {
-		for j, place := range compiled.columns {
-			row[place] = computed[i][j]
-		}
-	}
-	return nil
 }
 
 // copiedColumns returns the columns that COPY TO sends of a table, as SQL. Without a list these are all but the generated ones, which
@@ -156,64 +105,54 @@ func hasDuplicateKey(t *catalog.Table, values []value.Value, constraint, key str
 	return columns != nil && key == t.Text(columns, values)
 }
 
-// write writes the collected rows by writeRows, and adds the line of the client's data to a constraint violation.
-func (c *Copy) write(ctx context.Context) error {
+// write writes the collected rows, and adds the line of the client's data to a constraint violation.
+func (c *Copy) write(ctx context.Context) (err error) {
 	rows, lines := c.rows, c.lines
-	c.lines = lines[:0]
-	if c.writer.router != nil {
-		return c.s.discloseRow(c.route(ctx, lines), nil)
+	c.rows, c.lines, c.bytes = nil, lines[:0], 0
+	switch w := &c.writer; {
+	case w.router != nil:
+		return c.s.discloseRow(w.command.flush(ctx, false), nil)
+	case w.command != nil:
+		err = w.flush(ctx, false)
+	default:
+		err = c.writeBatch(c.writing(ctx), rows)
 	}
-	if err := c.writeRows(ctx); err != nil {
+	if err != nil {
 		return c.s.discloseRow(c.locateViolation(err, rows, lines), []plan.RequiredPrivilege{c.insertPrivilege()})
 	}
 	return nil
 }
 
-// writeRows completes the collected rows, and passes them to the bulk load or to the writer of COPY WITH (FREEZE).
-// Without either the writer inserts them in the session's transaction.
-func (c *Copy) writeRows(ctx context.Context) error {
-	ctx = c.writing(ctx)
+// writeBatch passes rows to the writer, after it has chosen their store: the bulk load, that of COPY WITH (FREEZE), or the transaction.
+func (c *Copy) writeBatch(ctx context.Context, rows [][]value.Value) error {
 	if !c.wrote && c.load == nil && !c.s.block.loads.IsEmpty() { // a few rows, in a transaction block with loads
 		if err := c.maybeBeginLoad(ctx); err != nil {
 			return err
 		}
 	}
 	c.wrote = true
-	rows, err := c.s.engine.runner.ToStoredForm(c.rows)
-	if err == nil {
-		err = c.writer.completeRows(ctx, c.table, rows)
-	}
-	for i := 0; err == nil && c.table.IsPartition() && i < len(rows); i++ {
-		err = rowwriter.CheckBounds(ctx, c.schema, c.table, rows[i])
-	}
+	rows, err := c.s.engine.runner.ToStoredForm(rows)
 	if err != nil {
 		return err
 	}
-	c.rows, c.bytes = nil, 0
-	if c.load != nil {
-		return c.sendToLoadWriter(c.load.Rows, rows)
-	}
-	if !c.frozen {
+	w := &c.writer
+	switch {
+	case c.load != nil:
+		w.load = c.load.Rows
+	case !c.frozen:
 		if err := catalog.HoldTableVersion(c.s.block.tx, c.table); err != nil { // before the transaction has a later timestamp
 			return err
 		}
 		if err := c.s.writeLoadsInBlock(ctx); err != nil {
 			return err
 		}
-		return c.writer.write(ctx, &c.change, rowwriter.NewChangedRows(ctx, c.s.engine.runner, rows), false)
-	}
-	if c.frozenRows == nil {
+		return w.write(ctx, w.change, rowwriter.NewChangedRows(ctx, c.s.engine.runner, rows), false)
+	case c.frozenRows == nil:
 		c.frozenRows = bulk.NewWriter(ctx, c.s.engine.runner, "COPY "+c.table.Name, c.table, bulk.Target{Current: c.frozenTable, Visible: true})
+		w.load = c.frozenRows
 	}
-	return c.sendToLoadWriter(c.frozenRows, rows)
-}
-
-// sendToLoadWriter gives rows their hidden row IDs, passes them to a bulk.Writer, and keeps their memory for reuse.
-func (c *Copy) sendToLoadWriter(writer *bulk.Writer, rows [][]value.Value) error {
-	rowwriter.NumberRows(c.table, rows, c.s.engine.runner.ReserveRowIDs(len(rows)))
-	c.loaded += len(rows)
-	c.encoded, c.rows = rows, rows[:0]
-	return writer.Write(rows)
+	c.encoded, c.rows = rows, rows[:0] // a load keeps no rows
+	return w.writeRows(ctx, &rowBatch{event: catalog.Insert, rows: rows, own: rows}, nil)
 }
 
 // frozenTable returns the table of COPY WITH (FREEZE) as tx sees it, and makes tx fail if its definition changes. It

@@ -17,13 +17,15 @@ import (
 func (c *Copy) beginWriter(ctx context.Context, schema *catalog.Schema) (err error) {
 	s, t, w := c.s, c.table, &c.writer
 	c.change = binder.CopyChange(t)
-	w.stageRunner = stageRunner{st: c.st, tx: s.block.tx, change: &c.change, now: value.NewTimestamp(s.block.began.UnixMicro())}
-	family := binder.RoutedFamily(w.change)
+	*w = writer{schema: schema, result: &c.result, isCopy: true}
+	w.stageRunner = stageRunner{rowSteps: &c.steps, st: c.st, tx: s.block.tx, change: &c.change, now: value.NewTimestamp(s.block.began.UnixMicro())}
+	family, before := binder.RoutedFamily(w.change), t.TriggersFor(catalog.Insert, true, true, nil)
+	w.checksDomains, w.checksKeysLast = t.CompletesRows(), len(before) == 0 && !c.callsFunctions
 	if family == nil {
-		w.triggers = t.TriggersFor(catalog.Insert, true, true, nil)
+		w.triggers, w.completes, w.checksBounds = before, completionOf(t, w.change, before), t.IsPartition()
 	}
 	if len(t.Triggers) == 0 && !c.callsFunctions && family == nil {
-		w.initEvents(schema, len(t.ForeignKeys) > 0)
+		w.initEvents(len(t.ForeignKeys) > 0)
 		return nil
 	}
 	if err := cmp.Or(catalog.HoldTableVersion(s.block.tx, t), s.writeLoadsInBlock(ctx)); err != nil { // functions must see the rows of earlier loads
@@ -31,7 +33,7 @@ func (c *Copy) beginWriter(ctx context.Context, schema *catalog.Schema) (err err
 	}
 	w.command = c.st.beginCommand(s.block.tx, schema, []*catalog.Table{t}, s.block.began)
 	w.command.pin(hasStableTrigger(schema, w.command.tables) || slices.ContainsFunc(c.defaults, func(d defaultColumn) bool { return d.query != nil && plan.Reads(d.query.Rel) }))
-	w.initEvents(schema, len(t.ForeignKeys) > 0)
+	w.initEvents(len(t.ForeignKeys) > 0)
 	if err = w.command.beginChange(ctx, w.change); err == nil && family != nil {
 		w.beginRouting(family)
 	} else if err == nil {
@@ -50,43 +52,39 @@ func (c *Copy) endCommand() {
 	}
 }
 
-// keeps reports whether a row passes the WHERE clause and the BEFORE triggers, which change it in place.
+// keeps reports whether a row passes the WHERE clause.
 func (c *Copy) keeps(ctx context.Context, row []value.Value) (bool, error) {
-	if c.filter != nil {
-		if keep, err := c.evalScalar(ctx, c.filter, row...); err != nil || keep.IsNull() || !keep.Bool() {
-			return false, err
-		}
+	if c.filter == nil {
+		return true, nil
 	}
-	kept, err := c.writer.complete(ctx, row)
-	if err != nil {
-		return false, c.st.command.withEarlierError(ctx, err)
-	}
-	return kept != nil, nil
+	keep, err := c.evalScalar(ctx, c.filter, row...)
+	return err == nil && !keep.IsNull() && keep.Bool(), err
 }
 
-// copiedRows are the rows that a COPY has collected, as pendingRows. It keeps them itself, for their line numbers.
+// writeRow passes a row to a writer with a command at once, because the functions of the next row can see it. It reports whether the row is
+// pending then, and has not been skipped by a trigger.
+func (c *Copy) writeRow(ctx context.Context, row []value.Value, line int) (isPending bool, err error) {
+	w, before := &c.writer, c.result.Changed
+	if w.router != nil {
+		ctx, row = c.s.writing(ctx, c.s.block.began), append(row, value.Value{}) // for the OID of its partition
+	} else {
+		ctx = c.writing(ctx)
+	}
+	stored, err := c.s.engine.runner.ToStoredForm([][]value.Value{row})
+	if err == nil {
+		err = w.writeRow(ctx, stored)
+	}
+	if err != nil {
+		return false, w.withEarlierError(ctx, c.FailAt("line "+strconv.Itoa(line), err))
+	}
+	return c.result.Changed > before, nil
+}
+
+// copiedRows are the pending rows of a COPY, which knows their line numbers.
 type copiedRows struct{ c *Copy }
 
 func (r copiedRows) changedTable() *catalog.Table { return r.c.table }
 
-func (r copiedRows) flush(ctx context.Context, _ bool) error {
-	if len(r.c.rows) == 0 {
-		return nil
-	}
-	return r.c.write(ctx)
-}
+func (r copiedRows) flush(ctx context.Context, _ bool) error { return r.c.write(ctx) }
 
-func (copiedRows) close() {}
-
-// route writes the collected rows into the partitions of the table. lines are their input lines.
-func (c *Copy) route(ctx context.Context, lines []int) error {
-	ctx = c.s.writing(ctx, c.s.block.began)
-	rows := c.rows
-	c.rows, c.bytes = nil, 0
-	for i, row := range rows {
-		if err := c.writer.router.add(ctx, append(row, value.Value{})); err != nil {
-			return c.FailAt("line "+strconv.Itoa(lines[i]), err)
-		}
-	}
-	return c.writer.command.flush(ctx, false)
-}
+func (r copiedRows) close() { r.c.writer.close() }

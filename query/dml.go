@@ -15,7 +15,7 @@ import (
 func (st *statement) runChange(ctx context.Context, tx *txn.Tx, now value.Value, r *Result) error {
 	p := st.planned
 	st.session.cursors.NoteKeyChanges(p.change)
-	w := writer{stageRunner: stageRunner{changeStages: p.stages, st: st, tx: tx, change: p.change, now: now}, result: r}
+	w := writer{stageRunner: stageRunner{rowSteps: &p.steps, st: st, tx: tx, change: p.change, now: now}, schema: p.schema, result: r}
 	// Nothing can watch the rows of a new table, and TRUNCATE fires no row triggers.
 	_, fills := st.to.(toNewTable)
 	if c := st.command; c != nil && st.kind != byTruncate {
@@ -23,39 +23,41 @@ func (st *statement) runChange(ctx context.Context, tx *txn.Tx, now value.Value,
 			w.command = c
 		}
 	}
-	w.initEvents(p.schema, p.references && st.kind != byTruncate)
-	switch {
-	case p.change.Conflict != nil && binder.RoutedFamily(p.change) == nil:
-		u, err := newUpsert(w)
-		if err != nil {
-			return err
-		}
-		return u.w.feedStages(ctx)
-	case w.command != nil:
-		if err := w.castArguments(); err != nil {
-			return err
-		}
-		return new(w).feedStages(ctx) // the command keeps it
+	w.initEvents(p.references && st.kind != byTruncate)
+	if w.command == nil && p.change.Conflict == nil {
+		return w.feed(ctx, nil) // the writer of a plain change stays on the stack
 	}
-	return w.feed(ctx, nil) // the writer of a plain change stays on the stack
-}
-
-// feedStages is feed for a writer that takes single rows: under a command, or for ON CONFLICT.
-func (w *writer) feedStages(ctx context.Context) error {
-	if w.command == nil {
-		return w.feed(ctx, nil)
-	}
-	if f := binder.RoutedFamily(w.change); f != nil {
-		w.beginRouting(f)
-	} else if err := w.join(ctx, w); err != nil {
+	kept, err := keepWriter(ctx, w)
+	if err != nil {
 		return err
 	}
-	w.boundReturned()
 	// Unless the source calls volatile functions, nothing can tell when its rows are computed, so it runs vectorized and to its end first.
-	if w.st.planned.query.calls&plan.CallsWriter == 0 {
-		return w.feed(ctx, nil)
+	if w.command == nil || p.query.calls&plan.CallsWriter == 0 {
+		return kept.feed(ctx, nil)
 	}
-	return w.feed(ctx, func(row []value.Value) error { return w.addNext(ctx, row) })
+	return kept.feed(ctx, func(row []value.Value) error { return kept.addNext(ctx, row) })
+}
+
+// keepWriter returns a copy of a statement's writer that its upsert, its router or its command can refer to, and begins these.
+func keepWriter(ctx context.Context, original writer) (w *writer, err error) {
+	if err := original.castArguments(); err != nil {
+		return nil, err
+	}
+	family := binder.RoutedFamily(original.change)
+	if original.change.Conflict == nil || family != nil {
+		w = new(original)
+	} else if w, err = withUpsert(original); err != nil {
+		return nil, err
+	}
+	if w.command == nil {
+		return w, nil
+	}
+	w.boundReturned()
+	if family != nil {
+		w.beginRouting(family)
+		return w, nil
+	}
+	return w, w.join(ctx, w)
 }
 
 // feed runs the source of the change, and writes its rows. each takes them as they are computed, unless it is nil.
@@ -74,6 +76,9 @@ func (w *writer) feed(ctx context.Context, each func(row []value.Value) error) (
 	} else {
 		defer rows.Close()
 	}
+	if w.command == nil && c.Merges != nil { // a command closes its own writers
+		defer w.close()
+	}
 	if source.calls != 0 { // its functions may have locked the same rows
 		st.changes.Tentative = nil
 	}
@@ -81,10 +86,10 @@ func (w *writer) feed(ctx context.Context, each func(row []value.Value) error) (
 		err = w.addAll(ctx, rows)
 	}
 	switch {
-	case err != nil && w.command != nil:
-		return w.command.withEarlierError(ctx, err)
-	case err != nil || isPart: // the statement around finishes all its parts together
-		return err
+	case err != nil:
+		return w.withEarlierError(ctx, err)
+	case isPart: // the statement around finishes all its parts together
+		return nil
 	}
 	return w.finish(ctx)
 }

@@ -5,33 +5,57 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/bulk"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
-	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// loadRows writes the many rows of a change by a bulk load, and returns their number. That is 0 if it cannot be one.
-func (st *statement) loadRows(ctx context.Context, tx *txn.Tx, c *binder.Change, changed *rowwriter.ChangedRows) (int, error) {
-	s := st.session
-	if to, ok := st.to.(toNewTable); ok {
-		return to.load(ctx, c.Table, changed)
+// loadAll writes the many rows of a change by a bulk load. It returns false if it cannot be one.
+func (w *writer) loadAll(ctx context.Context, rows *rowwriter.ChangedRows) (isLoaded bool, err error) {
+	st, s, c := w.st, w.st.session, w.change
+	if c.Old || c.Returns {
+		return false, nil
 	}
-	onlyInserts := !c.Old && c.Returned == 0 && !c.Returns && !s.mailbox.HasPending() // so nothing is left to commit after the load
-	if s.block.tx != nil || !onlyInserts {
-		return 0, nil
+	loader := *w // w stays on the stack
+	source := func(load *bulk.Writer) error {
+		loader.load = load
+		load.Expect(len(rows.Rows))
+		return rows.EachChunk(func(chunk [][]value.Value) error {
+			return loader.writeRows(ctx, &rowBatch{event: catalog.Insert, rows: chunk, own: chunk}, nil)
+		})
+	}
+	defer func() {
+		if isLoaded {
+			w.count(catalog.Insert, w.result.Changed)
+		}
+	}()
+	if to, ok := st.to.(toNewTable); ok {
+		return to.load(ctx, c.Table, source)
+	}
+	if s.block.tx != nil || s.mailbox.HasPending() { // nothing must be left to commit after the load
+		return false, nil
 	}
 	if load, err := s.canBulkLoad(ctx, c.Table); !load || err != nil {
-		return 0, err
+		return false, err
 	}
 	if err := s.needsOrigin(); err != nil { // a load commits by transactions of its own
-		return 0, err
+		return false, err
 	}
-	n, err := bulk.Insert(s.holding(ctx, tx), s.engine.runner, s.db.Database, st.sql, tx, c.Table, changed)
-	if err == nil {
-		s.undo.endRetries()
+	if err := bulk.Insert(s.holding(ctx, w.tx), s.engine.runner, s.db.Database, st.sql, w.tx, c.Table, source); err != nil {
+		return false, err
 	}
-	return n, err
+	s.undo.endRetries()
+	return true, nil
+}
+
+// loadRows gives checked rows their hidden IDs, and passes them to the load.
+func (w *writer) loadRows(rows [][]value.Value) error {
+	t := w.change.Table
+	for i, row := range rows {
+		rows[i] = row[:len(t.Columns)] // without a verdict
+	}
+	rowwriter.NumberRows(t, rows, w.st.session.engine.runner.ReserveRowIDs(len(rows)))
+	return w.load.Write(rows)
 }
 
 // canBulkLoad reports whether a statement that writes many rows can be a load. The transaction must have written nothing except other

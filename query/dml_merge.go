@@ -39,7 +39,7 @@ func (w *writer) writeMerge(ctx context.Context, changed *rowwriter.ChangedRows)
 	}
 	for i := 0; err == nil && i < len(parts); i++ {
 		c, rows := mergeAction(w.change, parts[i].event), rowwriter.NewChangedRows(ctx, changed.Runner, parts[i].rows)
-		if err = w.apply(ctx, c, rows); err == nil {
+		if err = w.store(ctx, c, rows); err == nil {
 			err = w.events.addAll(ctx, c, rows, false)
 		}
 	}

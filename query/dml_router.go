@@ -1,7 +1,6 @@
 package query
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -15,27 +14,27 @@ import (
 )
 
 // A router distributes the rows of a change over the members of a family. The statement's plan has the rows of the family. Each is
-// converted for its member, whose triggers and generated columns complete it. It is then converted back for check options and RETURNING,
-// and left pending with a writer of the member. All writers share the statement's command.
+// converted for its member, whose triggers and generated columns complete it. It is then converted back for policies, check options and
+// RETURNING, and left pending with a writer of the member. All writers share the statement's command.
 type router struct {
 	root         *writer // of the family's table: it runs the stages and the statement triggers, and writes nothing
 	family       *inheritance.Family
-	writers      map[memberEvent]*memberWriter
+	writers      map[memberEvent]*writer
 	pendingBytes int64
 }
 
-// A memberEvent identifies a memberWriter.
+// A memberEvent identifies the writer of one kind of change to one member.
 type memberEvent struct {
 	table uint32
 	event catalog.Event
 	moves bool // the rows are deleted because they move to another partition
 }
 
-// A memberWriter writes one kind of change to one member.
-type memberWriter struct {
-	*writer
+// A member connects the writer of one table of a family with the statement's change.
+type member struct {
 	*inheritance.Member
 	router *router
+	plan   *stageRunner // of that change, or of its DO UPDATE
 }
 
 // mayFireInFamily reports whether a routed change can fire the triggers of a member, or those of a table that refers to one.
@@ -47,16 +46,16 @@ func mayFireInFamily(schema *catalog.Schema, c *binder.Change, f *inheritance.Fa
 
 // beginRouting makes w, which has a command, the root of a router.
 func (w *writer) beginRouting(f *inheritance.Family) {
-	w.router = &router{root: w, family: f, writers: map[memberEvent]*memberWriter{}}
+	w.router = &router{root: w, family: f, writers: map[memberEvent]*writer{}}
 	w.events = rowEvents{table: f.Parent}
 	w.command.queueStatementOnly(w.change, &w.events)
 }
 
 // writerFor returns the writer of a member. It locks the table at its first row, so that the others cost nothing.
-func (r *router) writerFor(ctx context.Context, t *catalog.Table, e catalog.Event, moves bool) (*memberWriter, error) {
+func (r *router) writerFor(ctx context.Context, t *catalog.Table, e catalog.Event, moves bool) (*writer, error) {
 	key := memberEvent{t.ID, e, moves}
-	if m := r.writers[key]; m != nil {
-		return m, nil
+	if w := r.writers[key]; w != nil {
+		return w, nil
 	}
 	root, command := r.root, r.root.command
 	related := command.schema.Related(t)
@@ -68,29 +67,34 @@ func (r *router) writerFor(ctx context.Context, t *catalog.Table, e catalog.Even
 		return nil, err
 	}
 	root.st.session.cursors.NoteKeyChanges(c)
-	w := &writer{stageRunner: stageRunner{st: root.st, tx: root.tx, change: c, now: root.now}, command: command, result: root.result, isMember: true}
-	w.triggers = t.TriggersFor(e, true, true, c.Sets)
-	w.initEvents(command.schema, len(related) > 0)
+	w := &writer{schema: command.schema, command: command, isMember: true, isCopy: root.isCopy}
+	w.stageRunner = stageRunner{rowSteps: memberSteps(c), st: root.st, tx: root.tx, change: c, now: root.now}
+	w.initEvents(len(related) > 0)
 	if moves { // see move
 		w.events.foreign = nil
+	} else {
+		w.member, w.result = &member{r.family.MemberFor(t), r, &root.stageRunner}, root.result
 	}
-	m := &memberWriter{w, r.family.MemberFor(t), r}
 	if c.Conflict != nil {
-		u, err := newUpsert(*w)
-		if err != nil {
+		w.params = root.params
+		if w, err = withUpsert(*w); err != nil {
 			return nil, err
 		}
-		m.writer, u.member = &u.w, m
 	}
-	if root.result == nil {
-		ctx = context.WithoutCancel(ctx) // each message of a COPY has its own
+	if root.isCopy {
+		ctx = context.WithoutCancel(ctx)
 	}
-	r.writers[key] = m
-	m.pending = rowwriter.NewChangedRows(ctx, root.st.session.engine.runner, nil)
-	err = m.join(ctx, m.writer)
+	r.writers[key] = w
+	err = w.join(ctx, w)
 	// A row can take the key that an earlier one has freed.
 	slices.SortStableFunc(command.pending, func(a, b pendingRows) int { return flushOrder(a) - flushOrder(b) })
-	return m, err
+	return w, err
+}
+
+// memberSteps returns the steps of a change of one member.
+func memberSteps(c *binder.Change) *rowSteps {
+	triggers := c.Table.TriggersFor(c.Event(), true, true, c.Sets)
+	return &rowSteps{triggers: triggers, completes: completionOf(c.Table, c, triggers)}
 }
 
 func flushOrder(rows pendingRows) int {
@@ -100,154 +104,89 @@ func flushOrder(rows pendingRows) int {
 	return -1
 }
 
-// add takes one row of the source.
-func (r *router) add(ctx context.Context, row []value.Value) (err error) {
+// route returns the writer for the row of a batch, and gives the batch that member's versions. If it drops the row, it returns the root.
+func (r *router) route(ctx context.Context, b *rowBatch) *writer {
+	if len(b.rows) == 0 {
+		return r.root
+	}
+	w, err := r.chooseWriter(ctx, b.event, b.rows[0])
+	if w == nil || err != nil {
+		b.drop(err)
+		return r.root
+	}
+	shared := versionsOf(r.root.change, b.rows[0])
+	own := w.member.Own(shared.after, nil)
+	if b.event != catalog.Insert {
+		own = append(w.member.Own(shared.before, nil), own...)
+	}
+	b.own = [][]value.Value{own}
+	return w
+}
+
+// chooseWriter returns the writer for a row of the source, nil if the row is a repeat. A new row goes by its key, and an old one stays.
+func (r *router) chooseWriter(ctx context.Context, e catalog.Event, row []value.Value) (*writer, error) {
 	r.pendingBytes += rowsource.BoxedRowBytes([][]value.Value{row})
 	if r.pendingBytes > r.root.st.session.engine.runner.ChangeBytes { // each writer alone would keep as much
 		r.pendingBytes = 0
 		if err := r.root.command.flush(ctx, false); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	shared := versionsOf(r.root.change, row)
-	if shared.before == nil {
-		return r.insert(ctx, row, shared.after)
-	}
-	if r.root.isRepeated(row) {
-		if r.root.change.Merges != nil {
-			return errMergedTwice()
+	switch {
+	case e == catalog.Insert:
+		next := versionsOf(r.root.change, row).after
+		t, err := rowwriter.Route(ctx, r.root.command.schema, r.family.Parent, next)
+		if err != nil {
+			return nil, err
 		}
-		return nil
+		clear(next[r.family.OIDColumn():]) // these belong to the partition that the row has left
+		return r.writerFor(ctx, t, e, false)
+	case !r.root.isRepeated(row):
+		return r.writerFor(ctx, r.family.MemberOf(row).Table, e, false)
+	case r.root.change.Merges != nil:
+		return nil, errMergedTwice()
 	}
-	m, err := r.writerFor(ctx, r.family.MemberOf(row).Table, shared.event(), false)
-	if err != nil {
-		return err
-	}
-	own := changedRow{m.Own(shared.before, nil), m.Own(shared.after, nil)}
-	if proceeds, err := m.prepare(ctx, own); !proceeds || err != nil {
-		return err
-	}
-	if own.after != nil {
-		copy(shared.after, m.Shared(own.after))
-		if stays, err := m.holds(ctx, own.after); err != nil {
-			return err
-		} else if !stays {
-			return r.move(ctx, m.Table, own, row)
-		}
-	}
-	return m.accept(ctx, own, row)
+	return nil, nil
 }
 
-// insert stores next, the new version in a row of the source, in its partition.
-func (r *router) insert(ctx context.Context, row, next []value.Value) error {
-	t, err := rowwriter.Route(ctx, r.root.command.schema, r.family.Parent, next)
-	if err != nil {
-		return err
+// moveIfOutside copies the completed row of w, a member's writer, back to the row of the family. It moves an updated row that has left
+// the member's bounds, and drops it from the batch. Neither a trigger of an INSERT nor DO UPDATE can move a row.
+func (r *router) moveIfOutside(ctx context.Context, w *writer, b *rowBatch) {
+	if len(b.rows) == 0 || b.event == catalog.Delete {
+		return
 	}
-	m, err := r.writerFor(ctx, t, catalog.Insert, false)
-	if err != nil {
-		return err
+	t, own := w.change.Table, versionsOf(w.change, b.own[0])
+	copy(versionsOf(w.member.plan.change, b.rows[0]).after, w.member.Shared(own.after))
+	if w.checksBounds || (b.event == catalog.Insert && len(w.triggers) == 0) {
+		return
 	}
-	clear(next[r.family.OIDColumn():]) // these belong to the partition that the row has left
-	own := changedRow{after: m.Own(next, nil)}
-	if proceeds, err := m.prepare(ctx, own); !proceeds || err != nil {
-		return err
+	switch stays, err := inheritance.IsInBounds(w.schema, t, rowwriter.PartitionKeys(ctx, t, own.after)); {
+	case err != nil:
+		b.drop(err)
+	case stays:
+	case b.event == catalog.Insert:
+		b.drop(sqlstate.New(sqlstate.FeatureNotSupported, "moving row to another partition during a BEFORE FOR EACH ROW trigger is not supported"))
+	default:
+		b.drop(r.move(ctx, w, own, b.rows[0]))
 	}
-	if len(m.triggers) > 0 {
-		if stays, err := m.holds(ctx, own.after); !stays {
-			return cmp.Or(err, errMovedByTrigger())
-		}
-	}
-	copy(next, m.Shared(own.after))
-	return m.accept(ctx, own, row)
 }
 
-func errMovedByTrigger() error {
-	return sqlstate.New(sqlstate.FeatureNotSupported, "moving row to another partition during a BEFORE FOR EACH ROW trigger is not supported")
-}
-
-// move turns the update of a row of t into a delete and an insert, as triggers see it. For the foreign keys to the parent it is an update.
-func (r *router) move(ctx context.Context, t *catalog.Table, own changedRow, row []value.Value) error {
-	m, err := r.writerFor(ctx, t, catalog.Delete, true)
+// move turns the update of a member's row into a delete and an insert, as triggers see it. For the foreign keys to the parent it is an
+// update. row is that of the source.
+func (r *router) move(ctx context.Context, from *writer, own changedRow, row []value.Value) error {
+	t := from.change.Table
+	w, err := r.writerFor(ctx, t, catalog.Delete, true)
 	if err != nil {
 		return err
 	}
-	if proceeds, err := m.prepare(ctx, changedRow{before: own.before}); !proceeds || err != nil {
+	old, next := [][]value.Value{own.before}, [][]value.Value{row}
+	deleted := rowBatch{event: catalog.Delete, rows: old, own: old, readAt: w.command.number}
+	if err := w.writeRows(ctx, &deleted, nil); err != nil || len(deleted.rows) == 0 {
 		return err
 	}
-	if err := m.pending.Append(own.before, m.change.Rows.Columns); err != nil {
+	if err := r.root.writeRows(ctx, &rowBatch{event: catalog.Insert, rows: next, own: next}, nil); err != nil {
 		return err
 	}
-	next := versionsOf(r.root.change, row).after
-	if err := r.insert(ctx, row, next); err != nil {
-		return err
-	}
-	own.after = m.Own(next, nil) // as the triggers of the insert have left it
+	own.after = from.member.Own(versionsOf(r.root.change, row).after, nil) // as the triggers of the insert have left it
 	return r.root.command.foreignKeys().addRemovedKeys(ctx, t, own, true)
-}
-
-// holds reports whether a row of the member is within its bounds.
-func (m *memberWriter) holds(ctx context.Context, row []value.Value) (bool, error) {
-	return inheritance.IsInBounds(m.command.schema, m.Table, rowwriter.PartitionKeys(ctx, m.Table, row))
-}
-
-// prepare takes a row of the member through step 2 of a writer, in place. It returns false if the row is skipped.
-func (m *memberWriter) prepare(ctx context.Context, own changedRow) (proceeds bool, err error) {
-	proceeds, err = m.isCurrent(ctx, own.before)
-	if proceeds {
-		proceeds, err = m.completeInPlace(ctx, own)
-	}
-	if proceeds && len(m.triggers) > 0 {
-		return m.isCurrent(ctx, own.before)
-	}
-	return proceeds, err
-}
-
-// completeInPlace is complete for the row of a member, which has no stage for that.
-func (s *stageRunner) completeInPlace(ctx context.Context, own changedRow) (proceeds bool, err error) {
-	if proceeds, err := s.fireBefore(ctx, own); !proceeds || own.after == nil {
-		return proceeds, err
-	}
-	rows, err := s.st.session.engine.runner.ToStoredForm([][]value.Value{own.after})
-	if err == nil {
-		err = s.completeRows(ctx, s.change.Table, rows)
-		copy(own.after, rows[0])
-	}
-	return err == nil, err
-}
-
-// accept leaves a complete row of the member pending. row is the row of the source with its final values.
-func (m *memberWriter) accept(ctx context.Context, own changedRow, row []value.Value) (err error) {
-	root := m.router.root
-	if row, err = root.runCompletion(ctx, row); err != nil {
-		return err
-	}
-	if m.upsert != nil {
-		return m.upsert.proposeMany(ctx, [][]value.Value{slices.Concat(own.after, row)})
-	}
-	if err := m.pending.Append(slices.Concat(own.before, own.after), m.change.Rows.Columns); err != nil {
-		return err
-	}
-	return m.reportShared(ctx, &root.stageRunner, row)
-}
-
-// reportShared adds a row of the family's change s to the parent's transition tables and to the result.
-func (m *memberWriter) reportShared(ctx context.Context, s *stageRunner, row []value.Value) error {
-	if err := m.router.root.events.keep(versionsOf(s.change, row)); err != nil || m.result == nil {
-		return err
-	}
-	return s.report(ctx, row, m.result)
-}
-
-// completeConflict is complete for a row of ON CONFLICT DO UPDATE, whose change is s. It puts the member's versions before the result.
-func (m *memberWriter) completeConflict(ctx context.Context, s *stageRunner, old, row []value.Value) ([]value.Value, error) {
-	next, c := versionsOf(s.change, row).after, m.change.Conflict.Update
-	own := changedRow{old, m.Own(next, old)}
-	update := stageRunner{st: s.st, change: c, now: s.now, changeStages: changeStages{triggers: m.Table.TriggersFor(catalog.Update, true, true, c.Sets)}}
-	if proceeds, err := update.completeInPlace(ctx, own); !proceeds {
-		return nil, err
-	}
-	copy(next, m.Shared(own.after))
-	row, err := s.runCompletion(ctx, row)
-	return slices.Concat(old, own.after, row), err
 }

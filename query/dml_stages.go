@@ -8,20 +8,16 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/plexec"
 	"github.com/phantomdb/phantomdb/query/internal/rowsource"
+	"github.com/phantomdb/phantomdb/query/internal/settings"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// changeStages are the steps of a change after its source: see binder.Stages.
-type changeStages struct {
-	triggers              []*catalog.Trigger
-	completion, returning *plannedQuery // may be nil
-}
-
 // A stageRunner takes rows through the stages of a change.
 type stageRunner struct {
-	changeStages
+	*rowSteps
 	st     *statement
 	tx     *txn.Tx
 	change *binder.Change
@@ -65,17 +61,6 @@ func (s *stageRunner) runFor(ctx context.Context, q *plannedQuery, row []value.V
 	return s.run(ctx, q, s.params)
 }
 
-// complete fires the BEFORE triggers for a row of the source, and computes the rest of it. It returns nil if a trigger skips the row.
-func (s *stageRunner) complete(ctx context.Context, row []value.Value) (_ []value.Value, err error) {
-	if len(s.triggers) == 0 {
-		return row, nil
-	}
-	if proceeds, err := s.fireBefore(ctx, versionsOf(s.change, row)); !proceeds {
-		return nil, err
-	}
-	return s.runCompletion(ctx, row)
-}
-
 // fireBefore fires the BEFORE triggers, which change the new version in place. It returns false if one skips the row or fails.
 func (s *stageRunner) fireBefore(ctx context.Context, versions changedRow) (proceeds bool, err error) {
 	if s.firing == nil {
@@ -87,27 +72,110 @@ func (s *stageRunner) fireBefore(ctx context.Context, versions changedRow) (proc
 	if c := s.change; c.Merges != nil {
 		firing = firing.only(c.Table.TriggersFor(versions.event(), true, true, c.Sets))
 	}
-	return firing.fireBefore(ctx, versions)
+	if proceeds, err := firing.fireBefore(ctx, versions); !proceeds {
+		return false, err
+	}
+	stored, err := s.st.session.engine.runner.ToStoredForm([][]value.Value{versions.after})
+	if err == nil {
+		copy(versions.after, stored[0])
+	}
+	return err == nil, err
 }
 
-// runCompletion computes the rest of a row after its BEFORE triggers.
-func (s *stageRunner) runCompletion(ctx context.Context, row []value.Value) ([]value.Value, error) {
-	if s.completion != nil {
-		return s.runFor(ctx, s.completion, row)
+// runCompletion replaces the row of a batch by the result of its plan after the BEFORE triggers.
+func (s *stageRunner) runCompletion(ctx context.Context, b *rowBatch) {
+	if len(b.rows) == 0 {
+		return
 	}
-	rows, err := s.st.session.engine.runner.ToStoredForm([][]value.Value{row})
+	if row, err := s.runFor(ctx, s.completion, b.rows[0]); err != nil {
+		b.drop(err)
+	} else {
+		b.rows[0] = row
+	}
+}
+
+// checkViews returns the number of rows before the first one that violates a check option, and its error.
+func (s *stageRunner) checkViews(ctx context.Context, rows [][]value.Value) (int, error) {
+	if s.viewCheck == nil {
+		return binder.FirstViolation(s.change, binder.ViewRule, rows)
+	}
+	// An upsert only tests the rows that it inserts, so its source cannot.
+	if _, err := s.run(ctx, s.viewCheck, slices.Concat(s.params[:len(s.st.values)], rows[0][:len(s.change.Table.Columns)])); err != nil {
+		return 0, err
+	}
+	return 1, nil
+}
+
+// A compiledCompletion computes the generated columns of a table, or checks its domains, for rows whose plan has not.
+type compiledCompletion struct {
+	columns []int
+	program *exec.RowExpressions
+	calls   exec.Caller
+	err     error
+}
+
+// compileCompletion compiles some parts of the completion of a table. An error is part of the result. The style of the session applies to
+// the checks only.
+func compileCompletion(t *catalog.Table, parts binder.CompletionParts, style settings.TextStyle) *compiledCompletion {
+	bound, err := binder.BindCompletionParts(t, parts)
 	if err != nil {
-		return nil, err
+		return &compiledCompletion{err: err}
 	}
-	return rows[0], nil
-}
-
-// report adds a row that has been written to the result.
-func (s *stageRunner) report(ctx context.Context, row []value.Value, r *Result) (err error) {
-	if s.returning != nil {
-		if row, err = s.runFor(ctx, s.returning, row); err != nil {
-			return err
+	for i, place := range bound.Places {
+		if t.Columns[place].Generated == "" {
+			bound.List[i] = style.ApplyToExpr(bound.List[i])
 		}
 	}
-	return r.addWritten(s.change, [][]value.Value{row})
+	c := &compiledCompletion{columns: bound.Places, calls: plexec.CallsOf(t)}
+	c.program, c.err = exec.CompileRowExpressions(bound.List, bound.Columns, bound.Types)
+	return c
+}
+
+// completionOf returns what a writer must complete after the BEFORE triggers of a table that the plan does not know.
+func completionOf(t *catalog.Table, c *binder.Change, triggers []*catalog.Trigger) binder.CompletionParts {
+	switch {
+	case !c.New || !t.CompletesRows():
+		return 0
+	case len(triggers) > 0:
+		return binder.GeneratedColumns | binder.DomainChecks
+	}
+	return binder.GeneratedColumns
+}
+
+// completeRows completes the new versions in rows, which begin at the column first. It returns the number of rows before the first one that
+// fails, and its error.
+func (s *stageRunner) completeRows(ctx context.Context, t *catalog.Table, parts binder.CompletionParts, rows [][]value.Value, first int) (int, error) {
+	if len(rows) == 0 {
+		return 0, nil
+	}
+	style := s.st.session.settings.Now().TextStyle()
+	key := style.Key([...]string{"", "domains", "generated columns", "completion"}[parts])
+	compiled := t.Derive(key, func() any { return compileCompletion(t, parts, style) }).(*compiledCompletion) //nolint:forcetypeassert // the callback returns this type
+	if compiled.err != nil || len(compiled.columns) == 0 {
+		return 0, compiled.err
+	}
+	in := exec.Input{Now: s.now, Bucket: -1, Calls: compiled.calls}
+	lists := make([][]value.Value, 2*len(rows))
+	next, computed := lists[:len(rows)], lists[len(rows):]
+	for i, row := range rows {
+		next[i] = row[first:]
+	}
+	valid, err := len(rows), compiled.program.Eval(ctx, &in, next, computed)
+	if err != nil && len(rows) > 1 { // it may be that of any row
+		clear(computed)
+		for valid = range rows {
+			if failure := compiled.program.Eval(ctx, &in, next[valid:valid+1], computed[valid:valid+1]); failure != nil {
+				err = failure
+				break
+			}
+		}
+	} else if err != nil {
+		valid = 0
+	}
+	for i, row := range next[:valid] {
+		for j, place := range compiled.columns {
+			row[place] = computed[i][j]
+		}
+	}
+	return valid, err
 }

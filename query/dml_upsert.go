@@ -1,11 +1,11 @@
 package query
 
 import (
-	"cmp"
 	"context"
 	"hash/maphash"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
@@ -16,19 +16,20 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// An upsert is step 3 of the writer of INSERT ... ON CONFLICT: it inserts rows one by one, and runs ON CONFLICT for those whose keys exist.
-// Its writes are pending in a buffer, where its key checks see them.
+// An upsert resolves the conflicts of INSERT ... ON CONFLICT, and is the store of its two writers. Its writes are pending in a buffer, where
+// its key checks see them.
 type upsert struct {
-	w writer
-	p *compiled
-	// member is nil without a router. With one, the stages work on rows of the family, which follow the member's versions in a row.
-	member   *memberWriter
-	number   txn.Command // of its command, 0 without one
-	update   stageRunner // of DO UPDATE
-	arbiters []int       // the keys that it checks
-	buffer   rowwriter.WriteBuffer
-	written  map[keyDigest]bool // the keys of the rows that it has flushed; nil before that
-	// The memory of the rows that proposeMany has taken since the last flush, and of those that it has locked.
+	w writer // of the inserted rows
+	// update and updateMember are what the writer of DO UPDATE keeps from one row to the next. They are empty until the first conflict.
+	update       stageRunner
+	updateMember *member
+	p            *compiled
+	number       txn.Command      // of its command, 0 without one
+	updated      [1][]value.Value // the rows of its batch
+	arbiters     []int            // the keys that it checks
+	buffer       rowwriter.WriteBuffer
+	written      map[keyDigest]bool // the keys of the rows that it has flushed; nil before that
+	// The memory of the rows that it has taken since the last flush, and of those that it has locked.
 	pendingBytes, lockedBytes int64
 }
 
@@ -44,24 +45,28 @@ func digestOf(key string) keyDigest {
 	return keyDigest{maphash.String(keyDigestSeeds[0], key), maphash.String(keyDigestSeeds[1], key)}
 }
 
-// newUpsert returns an upsert with a copy of its writer.
-func newUpsert(w writer) (u *upsert, err error) {
-	if err := w.castArguments(); err != nil {
-		return nil, err
-	}
-	u = &upsert{w: w, p: w.st.planned, buffer: rowwriter.WriteBuffer{Tx: w.tx, Latest: map[string]int{}, Locked: map[string]rowwriter.BufferedWrite{}}}
+// withUpsert returns a copy of a writer that has an upsert.
+func withUpsert(w writer) (_ *writer, err error) {
+	u := &upsert{w: w, p: w.st.planned, buffer: rowwriter.WriteBuffer{Tx: w.tx, Latest: map[string]int{}, Locked: map[string]rowwriter.BufferedWrite{}}}
 	u.w.upsert = u
 	if w.command != nil {
 		u.number = w.command.number
 	}
-	if u.updates() {
-		u.update = stageRunner{changeStages: u.p.updateStages, st: w.st, tx: w.tx, change: u.p.change.Conflict.Update, now: w.now}
-		if err := u.update.castArguments(); err != nil {
-			return nil, err
-		}
-	}
 	u.arbiters, err = binder.ArbiterKeys(u.p.change, w.change.Table, w.params)
-	return u, err
+	return &u.w, err
+}
+
+// beginUpdating prepares the stages of DO UPDATE. Those of a member are the statement's, and it has steps of its own.
+func (u *upsert) beginUpdating() error {
+	u.update = stageRunner{rowSteps: &u.p.updateSteps, st: u.w.st, tx: u.w.tx, change: u.p.change.Conflict.Update, now: u.w.now}
+	err := u.update.castArguments()
+	if m := u.w.member; m != nil {
+		u.updateMember = &member{m.Member, m.router, new(u.update)}
+		u.update.change = u.w.change.Conflict.Update
+		u.update.rowSteps = memberSteps(u.update.change)
+		u.update.checksBounds = true
+	}
+	return err
 }
 
 // updates reports whether the action is DO UPDATE.
@@ -85,19 +90,17 @@ func (u *upsert) flush(ctx context.Context, last bool) error {
 
 // addAll takes the rows of a chunk together, unless each must pass triggers first.
 func (u *upsert) addAll(ctx context.Context, all *rowwriter.ChangedRows) error {
-	if u.w.command == nil && !all.ExceedsChunk() {
-		return u.propose(ctx, all.Rows)
-	}
 	var held exec.Hold
 	defer held.Release()
+	isBounded := u.w.command == nil && !all.ExceedsChunk()
 	return all.EachChunk(func(rows [][]value.Value) (err error) {
 		if len(u.w.triggers) == 0 {
-			err = u.proposeMany(ctx, rows)
+			err = u.w.writeRows(ctx, &rowBatch{event: catalog.Insert, rows: rows, own: rows}, nil)
 		}
 		for i := 0; err == nil && len(u.w.triggers) > 0 && i < len(rows); i++ {
-			err = u.w.add(ctx, rows[i])
+			err = u.w.writeRow(ctx, rows[i:i+1])
 		}
-		if err != nil {
+		if err != nil || isBounded {
 			return err
 		}
 		bytes := int64(len(u.written)) * keyDigestBytes
@@ -111,10 +114,10 @@ func (u *upsert) addAll(ctx context.Context, all *rowwriter.ChangedRows) error {
 // maxPendingBytes is the size of the rows from which an upsert without locks passes its writes to the transaction, which streams them.
 const maxPendingBytes = 512 << 10
 
-// proposeMany is propose for a part of the rows, in bounded memory. While the upsert locks, its writes stay pending: a changed row makes it
+// makeRoom bounds the memory of the upsert before it takes more rows. While the upsert locks, its writes stay pending: a changed row makes it
 // run again, which it could not after it has streamed writes. So it locks only its first rows, as a large UPDATE does. Conflicts on the
 // others are found when they are written.
-func (u *upsert) proposeMany(ctx context.Context, rows [][]value.Value) error {
+func (u *upsert) makeRoom(ctx context.Context, rows [][]value.Value) error {
 	d := &u.buffer
 	if u.lockedBytes > u.w.st.session.engine.runner.MemoryBytes/2 {
 		d.OmitsLocks = true
@@ -129,96 +132,86 @@ func (u *upsert) proposeMany(ctx context.Context, rows [][]value.Value) error {
 	if u.pendingBytes += bytes; locks {
 		u.lockedBytes += bytes + int64(len(rows))*rowwriter.LockBytes
 	}
-	return u.propose(ctx, rows)
+	return nil
 }
 
 // wouldSeeOwnWrites reports whether a subquery of DO UPDATE, RETURNING or a check reads the table, and only the buffer hides the
 // statement's writes from it. A command hides them in the transaction too.
 func (u *upsert) wouldSeeOwnWrites() bool {
 	scans := func(q *plannedQuery) bool { return q != nil && plan.Scans(q.Rel, u.w.changedTable().ID) }
-	return u.number == 0 && (scans(u.p.update) || scans(u.p.check))
+	return u.number == 0 && (scans(u.p.update) || scans(u.p.steps.viewCheck))
 }
 
-// propose inserts complete rows, or resolves their conflicts.
-func (u *upsert) propose(ctx context.Context, rows [][]value.Value) error {
-	c, d := u.w.change, &u.buffer
-	t, n, computed := c.Table, len(c.Table.Columns), c.Table.Computed()
-	full, violation := rowwriter.PrepareRows(ctx, d.Tx, t, rows)
+// A conflictResolver takes the checked rows of one batch of an upsert.
+type conflictResolver struct {
+	u          *upsert         // nil without ON CONFLICT
+	rows       [][]value.Value // with the values that indexes compute
+	locks      *rowwriter.UpsertLocks
+	prefetched int
+	skipped    []string // the unique keys for which DO NOTHING has skipped a row
+}
+
+// beginResolving gives the rows of a batch their stored form, and takes the locks that must precede all others.
+func (u *upsert) beginResolving(ctx context.Context, b *rowBatch) conflictResolver {
+	t, d := u.w.change.Table, &u.buffer
+	if err := u.makeRoom(ctx, b.own); err != nil {
+		b.endAt(0, err)
+		return conflictResolver{}
+	}
+	u.w.st.session.engine.rows.NumberClientRows(ctx, t, b.own)
+	rowwriter.ClearDropped(t, b.own)
+	full, err := rowwriter.WithComputed(ctx, d.Tx, t, b.own)
+	b.endAt(len(full), err)
+	b.own = full
 	locks, err := d.BeginUpsertLocks(ctx, t, u.arbiters, full, u.updates())
-	if err != nil {
-		return err
-	}
-	var skipped []string // the unique keys for which DO NOTHING has skipped a row
-	prefetched := 0
-	for i, row := range rows {
-		if i == prefetched && i < len(full) && !u.w.st.session.engine.runner.IsSingleNode() {
-			more, err := rowwriter.PrefetchConflicts(ctx, d.Tx, t, u.arbiters, full[i:], u.updates())
-			if prefetched += more; err != nil {
-				return err
-			}
-		}
-		if err := rowwriter.CompleteRow(t, row[:n], true, u.w.st.session.engine.rows.NewRowIDs(ctx, c, 1)); err != nil {
-			return err
-		}
-		if i == len(full) {
-			return violation
-		}
-		if err := rowwriter.CheckBounds(ctx, u.p.schema, t, row[:n]); err != nil {
-			return err
-		}
-		next := full[i][:len(computed.Columns)]
-		copy(next, row[:n]) // the upsert has completed the row by now
-		if err := locks.LockFrom(ctx, i); err != nil {
-			return err
-		}
-		key, taken, err := rowwriter.ConflictingKey(ctx, d, computed, u.arbiters, next)
-		excluded := false
-		if err == nil && key == "" {
-			excluded, err = u.isExcluded(ctx, row[:n])
-		}
-		if excluded && err == nil {
-			continue
-		}
-		if err == nil && key == "" {
-			err = u.insertRow(ctx, row, next)
-		} else if err == nil && u.updates() {
-			err = u.updateRow(ctx, key, row[:n])
-		} else if _, own := d.Latest[taken]; !own {
-			skipped = append(skipped, taken)
-		}
-		if err != nil {
-			return err
+	b.endAt(0, err)
+	return conflictResolver{u: u, rows: full, locks: locks}
+}
+
+// resolve reports whether row i is to be inserted. Otherwise it has run the action of ON CONFLICT.
+func (r *conflictResolver) resolve(ctx context.Context, i int) (inserts bool, _ error) {
+	u, d, t := r.u, &r.u.buffer, r.u.w.change.Table
+	if i == r.prefetched && !u.w.st.session.engine.runner.IsSingleNode() {
+		more, err := rowwriter.PrefetchConflicts(ctx, d.Tx, t, u.arbiters, r.rows[i:], u.updates())
+		if r.prefetched += more; err != nil {
+			return false, err
 		}
 	}
-	if len(skipped) == 0 || d.Tx.PerStatement() || !u.w.st.session.isReadCommitted(d.Tx) { // BeginUpsertLocks has waited, or need not
+	if err := r.locks.LockFrom(ctx, i); err != nil {
+		return false, err
+	}
+	computed, proposed := t.Computed(), r.rows[i][:len(t.Columns)]
+	key, taken, err := rowwriter.ConflictingKey(ctx, d, computed, u.arbiters, r.rows[i][:len(computed.Columns)])
+	switch {
+	case err != nil:
+		return false, err
+	case key == "":
+		isExcluded, err := u.isExcluded(ctx, proposed)
+		return !isExcluded, err
+	case u.updates():
+		return false, u.updateRow(ctx, key, proposed)
+	}
+	if _, own := d.Latest[taken]; !own {
+		r.skipped = append(r.skipped, taken)
+	}
+	return false, nil
+}
+
+// awaitSkipped waits for open transactions that may be freeing a key for which DO NOTHING has skipped a row.
+func (r *conflictResolver) awaitSkipped(ctx context.Context) error {
+	if len(r.skipped) == 0 {
 		return nil
 	}
-	return rowwriter.AwaitTaken(ctx, d.Tx, skipped) // an open transaction may be freeing one
-}
-
-// insertRow writes a row without a conflict, unless it violates the check option of a view. next has the values that indexes compute.
-func (u *upsert) insertRow(ctx context.Context, row, next []value.Value) error {
-	n := len(u.p.change.Table.Columns)
-	if u.member != nil {
-		row = row[len(u.member.Table.Columns):]
+	tx := r.u.buffer.Tx
+	if tx.PerStatement() || !r.u.w.st.session.isReadCommitted(tx) { // BeginUpsertLocks has waited, or need not
+		return nil
 	}
-	if s := &u.w; u.p.check != nil {
-		if _, err := s.run(ctx, u.p.check, slices.Concat(s.params[:len(s.st.values)], row[:n])); err != nil {
-			return err
-		}
-	}
-	if err := u.put(ctx, nil, next, nil); err != nil {
-		return err
-	}
-	if m := u.member; m != nil {
-		return m.reportShared(ctx, &m.router.root.stageRunner, row)
-	}
-	return u.w.report(ctx, row, u.w.result)
+	return rowwriter.AwaitTaken(ctx, tx, r.skipped)
 }
 
 // updateRow runs DO UPDATE for the existing row at a key. excluded is the proposed row.
 func (u *upsert) updateRow(ctx context.Context, key string, excluded []value.Value) error {
-	t, d, s := u.w.change.Table, &u.buffer, &u.update
+	t, d := u.w.change.Table, &u.buffer
 	_, pending := d.Latest[key]
 	if last, exact := d.Tx.LastWrite(key); pending || u.written != nil && u.written[digestOf(key)] || exact && last >= u.number && u.number != 0 { // also by its functions
 		return errAffectedTwice()
@@ -234,77 +227,65 @@ func (u *upsert) updateRow(ctx context.Context, key string, excluded []value.Val
 	if err != nil {
 		return err
 	}
-	row, err := u.updatedRow(ctx, key, old, excluded)
-	if row == nil || err != nil {
-		return err
+	if u.update.change == nil {
+		if err := u.beginUpdating(); err != nil {
+			return err
+		}
 	}
-	after := versionsOf(u.w.change.Conflict.Update, row).after
-	if err := rowwriter.CheckBounds(ctx, u.p.schema, t, after); sqlstate.Of(err) == sqlstate.CheckViolation {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "invalid ON UPDATE specification").With("The result tuple would appear in a different partition than the original tuple.", "")
-	} else if err != nil {
-		return err
-	}
-	kept, err := rowwriter.ReleaseStoredValues(d, t, data, old, after[:len(t.Columns)])
-	if err != nil {
-		return err
-	}
-	before, err := rowwriter.WithComputedOrNone(ctx, d.Tx, t, [][]value.Value{old})
-	if err != nil {
-		return err
-	}
-	next, err := d.PrepareUpdatedRow(ctx, t, before[0], after)
-	if err == nil {
-		err = u.put(ctx, before[0], next, kept)
-	}
-	if err != nil {
-		return err
-	}
-	if u.member != nil {
-		return u.member.reportShared(ctx, s, row[2*len(old):])
-	}
-	return s.report(ctx, row, u.w.result)
-}
-
-// updatedRow evaluates DO UPDATE and its BEFORE triggers. It returns nil if its WHERE clause is false, or a trigger skips the row.
-func (u *upsert) updatedRow(ctx context.Context, key string, old, excluded []value.Value) ([]value.Value, error) {
-	s, tx, began := &u.update, u.buffer.Tx, txn.Command(0)
+	w := writer{stageRunner: u.update, member: u.updateMember, schema: u.w.schema, command: u.w.command, result: u.w.result, upsert: u}
+	defer func() { u.update = w.stageRunner }()
+	b, s, existing := rowBatch{event: catalog.Update, existing: existingRow{old, data}}, w.planned(), old
 	if u.number != 0 {
-		began = tx.NextCommand()
+		b.readAt = d.Tx.NextCommand()
 	}
-	existing := old
-	if u.member != nil {
-		existing, excluded = u.member.Shared(old), u.member.Shared(excluded)
+	if w.member != nil {
+		existing, excluded = w.member.Shared(old), w.member.Shared(excluded)
 	}
 	s.params = append(append(slices.Grow(s.params[:len(s.st.values)], len(existing)+len(excluded)), existing...), excluded...)
 	row, err := s.run(ctx, u.p.update, s.params)
-	if row != nil && u.member != nil {
-		row, err = u.member.completeConflict(ctx, s, old, row)
-	} else if row != nil {
-		row, err = s.complete(ctx, row)
-	}
-	if row == nil || err != nil || began == 0 {
-		return row, err
-	}
-	if last, exact := tx.LastWrite(key); last > began && exact {
-		return nil, errChangedByTrigger(true)
-	} else if last > began {
-		if same, err := rowwriter.HasRow(ctx, tx, u.w.change.Table, key, old); !same {
-			return nil, cmp.Or(err, errChangedByTrigger(true))
-		}
-	}
-	return row, nil
-}
-
-// put buffers the writes of a row, and queues its checks and triggers. Its versions have the values that indexes compute, and old is nil
-// for an inserted row.
-func (u *upsert) put(ctx context.Context, old, next []value.Value, kept rowwriter.LargeValues) error {
-	t := u.w.change.Table
-	if err := u.w.st.session.engine.rows.PutRow(ctx, &u.buffer, t.Computed(), next, old, kept); err != nil {
+	if row == nil || err != nil { // its WHERE clause is false
 		return err
 	}
-	row := changedRow{old[:min(len(t.Columns), len(old))], next[:len(t.Columns)]}
-	u.w.count(row.event(), 1)
-	return u.w.events.add(ctx, row)
+	u.updated[0] = row
+	b.rows, b.own = u.updated[:], u.updated[:]
+	if w.member != nil {
+		b.own = [][]value.Value{slices.Concat(old, w.member.Own(versionsOf(s.change, row).after, old))}
+	}
+	return w.writeRows(ctx, &b, nil)
+}
+
+// An existingRow is the row that DO UPDATE changes, as it is stored.
+type existingRow struct {
+	values  []value.Value
+	encoded []byte
+}
+
+// store buffers the writes of a checked row, and queues its foreign keys and AFTER triggers. An inserted row is from beginResolving.
+func (u *upsert) store(ctx context.Context, b *rowBatch) (err error) {
+	t, d, row := u.w.change.Table, &u.buffer, b.own[0]
+	n := len(t.Columns)
+	var old, next []value.Value // with the values that indexes compute
+	var kept rowwriter.LargeValues
+	if b.event == catalog.Insert {
+		next = row[:len(t.Computed().Columns)]
+	} else {
+		if kept, err = rowwriter.ReleaseStoredValues(d, t, b.existing.encoded, b.existing.values, row[n:2*n]); err != nil {
+			return err
+		}
+		before, err := rowwriter.WithComputedOrNone(ctx, d.Tx, t, [][]value.Value{b.existing.values})
+		if err != nil {
+			return err
+		}
+		old = before[0]
+		if next, err = d.PrepareUpdatedRow(ctx, t, old, row[n:2*n:2*n]); err != nil {
+			return err
+		}
+	}
+	if err := u.w.st.session.engine.rows.PutRow(ctx, d, t.Computed(), next, old, kept); err != nil {
+		return err
+	}
+	u.w.count(b.event, 1)
+	return u.w.events.add(ctx, changedRow{old[:min(n, len(old))], next[:n]})
 }
 
 // errAffectedTwice returns the error for a conflict with a row that the same statement has written.

@@ -2,10 +2,13 @@ package query
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/binder"
+	"github.com/phantomdb/phantomdb/query/internal/bulk"
 	"github.com/phantomdb/phantomdb/query/internal/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -14,40 +17,69 @@ import (
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
-// A writer changes the rows of one table, for INSERT, UPDATE, DELETE, MERGE and COPY. Each row takes PostgreSQL's steps:
+// A writer changes the rows of one table, for INSERT, UPDATE, DELETE, MERGE and COPY. writeRows has the steps of a row. This file has
+// what concerns all rows: their old versions are locked before the first is stored, and their foreign keys and AFTER triggers are queued
+// after the last.
 //
-//  1. Its old version is locked.
-//  2. Its BEFORE triggers fire, and its generated columns and checks are completed.
-//  3. It is written, or its conflict is resolved.
-//  4. The checks of its foreign keys and its AFTER triggers are queued.
-//  5. RETURNING is computed.
+// Without a command nothing can watch single rows, so they take the steps in batches, and are stored at once. With a command a row is
+// pending after its checks, and is stored when another statement could see it. So are the rows of a MERGE, which sorts them by action.
 //
-// Without a command nothing can watch single rows. The source has then done steps 2 and 5, and all rows take the others together. With a
-// command a row is pending after step 2, and is written when another statement could see it.
+// The writer is no package of its own: it needs about twenty operations of the session, for stages, triggers, foreign keys and loads.
 type writer struct {
 	stageRunner
+	schema  *catalog.Schema
 	command *command // may be nil
-	result  *Result  // nil for COPY
+	result  *Result  // nil for the deletions of rows that move
 	events  rowEvents
-	router  *router // nil unless the table is that of a family
-	upsert  *upsert // nil without ON CONFLICT
+	router  *router      // nil unless the table is that of a family
+	member  *member      // nil unless its rows come from a router
+	upsert  *upsert      // nil without ON CONFLICT
+	load    *bulk.Writer // nil unless a bulk load stores the rows
 
 	pending *rowwriter.ChangedRows // nil until the first
 	seen    map[string]bool        // the keys of the old rows so far, if the source can repeat them
 	// hasRowLocks and hasKeyLocks tell whether all old rows are locked, and the unique keys that they lose.
 	hasRowLocks, hasKeyLocks bool
 	isMember                 bool // it belongs to a router
+	isCopy                   bool // each message of the client has its own context, which pending rows outlive
 }
 
-// initEvents prepares step 4. references is true if the table has foreign keys, or others refer to it.
-func (w *writer) initEvents(schema *catalog.Schema, references bool) {
+// planned returns the stages of the change that has computed the writer's rows.
+func (w *writer) planned() *stageRunner {
+	if w.member != nil {
+		return w.member.plan
+	}
+	return &w.stageRunner
+}
+
+// namedTable returns the table that the statement names.
+func (w *writer) namedTable() *catalog.Table {
+	if w.router != nil {
+		return w.router.family.Parent
+	}
+	return w.change.Table
+}
+
+// newVersionAt returns the first column of the new version in a row of the writer's change.
+func (w *writer) newVersionAt() int {
+	if w.change.Old {
+		return len(w.change.Table.Columns)
+	}
+	return 0
+}
+
+// keepsPending reports whether checked rows wait for flush.
+func (w *writer) keepsPending() bool { return w.command != nil || w.change.Merges != nil }
+
+// initEvents prepares the queue of stored rows. references is true if the table has foreign keys, or others refer to it.
+func (w *writer) initEvents(references bool) {
 	w.events = rowEvents{table: w.change.Table, position: -1}
 	switch {
 	case !references && !w.change.Table.HasExclusions():
 	case w.command != nil:
 		w.events.foreign = w.command.foreignKeys()
 	default:
-		w.events.foreign = w.st.foreignKeyChecker(w.tx, schema, w.now)
+		w.events.foreign = w.st.foreignKeyChecker(w.tx, w.schema, w.now)
 	}
 }
 
@@ -89,15 +121,10 @@ func (w *writer) addAll(ctx context.Context, rows *rowwriter.ChangedRows) (err e
 	switch {
 	case w.upsert != nil:
 		return w.upsert.addAll(ctx, rows)
-	case w.command != nil:
+	case w.keepsPending():
 		return w.addEach(ctx, rows)
-	}
-	if err := w.checkBounds(ctx, rows); err != nil {
-		return err
-	}
-	if isLarge {
-		if w.result.Changed, err = st.loadRows(ctx, w.tx, c, rows); w.result.Changed > 0 || err != nil {
-			w.count(catalog.Insert, w.result.Changed)
+	case isLarge:
+		if isLoaded, err := w.loadAll(ctx, rows); isLoaded || err != nil {
 			return err
 		}
 	}
@@ -109,14 +136,14 @@ func (w *writer) addEach(ctx context.Context, rows *rowwriter.ChangedRows) error
 	c := w.change
 	add := func(chunk [][]value.Value) (err error) {
 		for i := 0; err == nil && i < len(chunk); i++ {
-			err = w.add(ctx, chunk[i])
+			err = w.writeRow(ctx, chunk[i:i+1])
 		}
 		return err
 	}
 	if rows.IsEmpty() { // addNext may have got them, which leaves their locks to write
 		return nil
 	}
-	if c.Table.IsView() {
+	if c.Table.IsView() || w.command == nil {
 		return rows.EachChunk(add)
 	}
 	if c.Old && locksRows(ctx, w.tx) {
@@ -153,7 +180,7 @@ func (w *writer) addNext(ctx context.Context, row []value.Value) error {
 	if w.router == nil && w.change.Old && !w.change.Once && w.isRepeated(stored[0]) {
 		return nil
 	}
-	return w.add(ctx, stored[0])
+	return w.writeRow(ctx, stored)
 }
 
 // isRepeated reports whether the source has returned the old version of a row before.
@@ -169,98 +196,35 @@ func (w *writer) isRepeated(row []value.Value) bool {
 	return len(w.seen) == n
 }
 
-// checkBounds returns an error if a change puts a row into a partition to which it does not belong. A router has checked its own.
-func (w *writer) checkBounds(ctx context.Context, rows *rowwriter.ChangedRows) error {
-	c := w.change
-	if !c.Table.IsPartition() || !c.New || w.isMember {
-		return nil
-	}
-	schema := w.st.planned.schema
-	if c.Old && c.Merges == nil && !binder.MayLeaveBounds(schema, c.Table, c.Sets) {
-		return nil
-	}
-	return rows.EachChunk(func(chunk [][]value.Value) (err error) {
-		rowwriter.MarkReferences(c, chunk)
-		for i := 0; err == nil && i < len(chunk); i++ {
-			if next := versionsOf(c, chunk[i]).after; next != nil {
-				err = rowwriter.CheckBounds(ctx, schema, c.Table, next)
-			}
-		}
-		return err
-	})
-}
-
-// add takes one row through steps 2 and 5, and leaves it pending.
-func (w *writer) add(ctx context.Context, row []value.Value) (err error) {
-	if w.router != nil {
-		return w.router.add(ctx, row)
-	}
-	c, old := w.change, versionsOf(w.change, row).before
-	if current, err := w.isCurrent(ctx, old); !current || err != nil {
-		return err
-	}
-	if len(w.triggers) > 0 {
-		if row, err = w.complete(ctx, row); row == nil || err != nil {
-			return err
-		}
-		if current, err := w.isCurrent(ctx, old); !current || err != nil {
-			return err
-		}
-	}
-	if w.upsert != nil {
-		return w.upsert.proposeMany(ctx, [][]value.Value{row})
-	}
-	if c.Table.IsView() { // its triggers have made the change
-		return w.report(ctx, row, w.result)
-	}
-	width := len(c.Rows.Columns)
-	if c.Returns {
-		width -= c.Returned
-	}
+// addPending keeps a checked row for flush.
+func (w *writer) addPending(ctx context.Context, row []value.Value) error {
 	if w.pending == nil {
+		if w.isCopy {
+			ctx = context.WithoutCancel(ctx)
+		}
 		w.pending = rowwriter.NewChangedRows(ctx, w.st.session.engine.runner, nil)
 	}
-	if err := w.pending.Append(row[:width:width], c.Rows.Columns[:width]); err != nil {
+	n := binder.StoredColumns(w.change)
+	return w.pending.Append(row[:n:n], w.change.Rows.Columns[:n])
+}
+
+// withEarlierError returns the error of a pending row, which PostgreSQL would have met first, or else err.
+func (w *writer) withEarlierError(ctx context.Context, err error) error {
+	known, ok := errors.AsType[*sqlstate.Error](err)
+	if !ok || !w.keepsPending() || w.checksKeysLast || ctx.Err() != nil || known.Code == sqlstate.SerializationFailure {
 		return err
 	}
-	return w.report(ctx, row, w.result)
-}
-
-// isCurrent reports whether the version of a row that the source has read is still the latest, or is nil. It is not if another part of
-// the statement has changed the row, which then stays as that has left it. If a function or a trigger has, the statement fails: either
-// change would silently undo the other.
-func (w *writer) isCurrent(ctx context.Context, old []value.Value) (bool, error) {
-	if old == nil || w.change.Table.IsView() {
-		return true, nil
+	var failure error
+	if w.command == nil {
+		failure = w.flush(ctx, false)
+	} else if !w.command.failedFlush {
+		failure = w.command.flush(ctx, false)
 	}
-	t := w.change.Table
-	key := t.RowKey(old)
-	last, exact := w.tx.LastWrite(key)
-	switch {
-	case last < w.command.number:
-		return true, nil
-	case !exact:
-		if same, err := rowwriter.HasRow(ctx, w.tx, t, key, old); same || err != nil {
-			return same, err
-		}
-	case last == w.command.number && w.change.Merges != nil:
-		return false, errMergedTwice()
-	case last == w.command.number:
-		return false, nil
+	if code := sqlstate.Of(failure); failure != nil && (strings.HasPrefix(string(code), "23") || code == sqlstate.CardinalityViolation) {
+		return failure
 	}
-	return false, errChangedByTrigger(w.change.New)
+	return err
 }
-
-func errChangedByTrigger(updates bool) error {
-	verb := "deleted"
-	if updates {
-		verb = "updated"
-	}
-	return sqlstate.New(triggeredDataChange, "tuple to be %s was already modified by an operation triggered by the current command", verb).
-		With("", "Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.")
-}
-
-const triggeredDataChange sqlstate.Code = "27000"
 
 func (w *writer) changedTable() *catalog.Table { return w.change.Table }
 
@@ -275,21 +239,21 @@ func (w *writer) flush(ctx context.Context, last bool) error {
 		return nil
 	}
 	defer w.pending.Reset()
-	if err := w.checkBounds(ctx, w.pending); err != nil {
-		return err
+	c := w.change
+	if !c.Once { // their repeats are gone
+		c = new(*c)
+		c.Once = true
 	}
-	distinct := *w.change
-	distinct.Once = true
-	return w.st.session.discloseRow(w.write(ctx, &distinct, w.pending, last && !w.command.isAction), distinct.Rows.Needs)
+	return w.st.session.discloseRow(w.write(ctx, c, w.pending, last && w.st.kind != byForeignKey), c.Rows.Needs)
 }
 
-// write takes complete rows through steps 3 and 4. last is true if the statement writes no others.
+// write locks rows, stores them in the transaction, and queues their foreign keys and AFTER triggers. last is true if the statement writes no others.
 func (w *writer) write(ctx context.Context, c *binder.Change, rows *rowwriter.ChangedRows, last bool) (err error) {
 	if c.Merges != nil {
 		return w.writeMerge(ctx, rows)
 	}
 	if err = w.lock(ctx, c, rows); err == nil {
-		err = w.apply(ctx, c, rows)
+		err = w.store(ctx, c, rows)
 	}
 	if err != nil {
 		return err
@@ -302,7 +266,7 @@ func locksRows(ctx context.Context, tx *txn.Tx) bool {
 	return tx.PerStatement() || lockwait.HasTimeout(ctx)
 }
 
-// lock takes the locks of step 1 that are still missing.
+// lock takes the locks of the old rows that are still missing.
 func (w *writer) lock(ctx context.Context, c *binder.Change, rows *rowwriter.ChangedRows) error {
 	if !c.Old || w.hasKeyLocks || !locksRows(ctx, w.tx) {
 		return nil
@@ -317,21 +281,31 @@ func (w *writer) lock(ctx context.Context, c *binder.Change, rows *rowwriter.Cha
 	return nil
 }
 
-// apply writes rows of one kind in the transaction, and counts them.
-func (w *writer) apply(ctx context.Context, c *binder.Change, rows *rowwriter.ChangedRows) error {
-	n, isBatch := 0, w.command == nil && w.result != nil
-	written := func(c *binder.Change, chunk [][]value.Value) error {
-		n += len(chunk)
-		if !isBatch { // add has reported them
-			return nil
-		}
-		return w.result.addWritten(c, chunk)
-	}
+// store writes rows of one kind in the transaction, and counts them. Pending rows have taken the other steps, and others take them now.
+func (w *writer) store(ctx context.Context, c *binder.Change, rows *rowwriter.ChangedRows) error {
 	var ahead *foreignKeys
-	if isBatch { // otherwise a trigger may yet write the parents
+	if w.command == nil && !w.isCopy { // otherwise a trigger or a later row may yet write the parents
 		ahead = w.events.foreign
 	}
-	err := ahead.whileLockingParents(ctx, c, rows, func() error { return w.st.session.engine.rows.ApplyChange(ctx, w.tx, c, rows, written) })
+	n := 0
+	err := ahead.whileLockingParents(ctx, c, rows, func() error {
+		store, err := w.st.session.engine.rows.OpenStore(ctx, w.tx, c, rows)
+		if err != nil {
+			return err
+		}
+		put := func(chunk [][]value.Value) error {
+			n += len(chunk)
+			if w.keepsPending() {
+				_, err := store.Put(ctx, chunk)
+				return err
+			}
+			return w.writeRows(ctx, &rowBatch{event: c.Event(), rows: chunk, own: chunk}, &store)
+		}
+		if w.checksKeysLast && w.command == nil { // the rows are the buffer of a COPY, which is checked as a whole
+			return put(rows.Rows)
+		}
+		return rows.EachDistinctChunk(c, put)
+	})
 	if err == nil {
 		w.count(c.Event(), n)
 	}

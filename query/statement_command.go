@@ -3,9 +3,7 @@ package query
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -84,7 +82,7 @@ func (c *compiled) locks() bool { return c.change != nil || len(c.query.Locks) >
 
 // runsOthers reports whether the statement needs a command. So does one whose RETURNING is a stage, or whose rows are routed.
 func (c *compiled) runsOthers() bool {
-	return c.query.bound.Procedures || c.query.bound.Changes || c.actionsFire || c.stages.returning != nil || c.updateStages.returning != nil ||
+	return c.query.bound.Procedures || c.query.bound.Changes || c.actionsFire || c.steps.returning != nil || c.updateSteps.returning != nil ||
 		binder.RoutedFamily(c.change) != nil
 }
 
@@ -220,7 +218,7 @@ func (c *callStack) checkDefinitions(schema *catalog.Schema) error {
 
 // rowStages returns the queries that run for each row of a change. Any may be nil.
 func (c *compiled) rowStages() [6]*plannedQuery {
-	return [...]*plannedQuery{c.stages.completion, c.stages.returning, c.check, c.update, c.updateStages.completion, c.updateStages.returning}
+	return [...]*plannedQuery{c.steps.completion, c.steps.returning, c.steps.viewCheck, c.update, c.updateSteps.completion, c.updateSteps.returning}
 }
 
 // mayReadLater computes compiled.readsLater.
@@ -238,15 +236,4 @@ func hasStableTrigger(schema *catalog.Schema, tables []*catalog.Table) bool {
 			return f != nil && f.Volatility != "volatile"
 		})
 	})
-}
-
-// withEarlierError returns the error of a pending row, which PostgreSQL would have met first, or else err.
-func (c *command) withEarlierError(ctx context.Context, err error) error {
-	if known, ok := errors.AsType[*sqlstate.Error](err); !ok || ctx.Err() != nil || known.Code == sqlstate.SerializationFailure || c.failedFlush {
-		return err
-	}
-	if earlier, ok := errors.AsType[*sqlstate.Error](c.flush(ctx, false)); ok && strings.HasPrefix(string(earlier.Code), "23") {
-		return earlier
-	}
-	return err
 }

@@ -165,7 +165,7 @@ func (st *statement) optimize(ctx context.Context, c *compiled, q *plan.Query, c
 	defer func() { st.statistics = all }()
 	args, err := st.params(c)
 	if err == nil && c.change != nil {
-		q, c.stages, err = st.optimizeStages(ctx, c.change)
+		q, c.steps, err = st.planRowSteps(ctx, c.schema, c.change)
 		if q == c.change.Rows { // later stages would look at the rows
 			plan.AllowReferences(q, rowwriter.CarriedColumns(c.schema, c.change))
 		}
@@ -191,24 +191,27 @@ func (st *statement) optimize(ctx context.Context, c *compiled, q *plan.Query, c
 		return nil
 	}
 	if update := c.change.Conflict.Update; update != nil {
-		if q, c.updateStages, err = st.optimizeStages(ctx, update); err == nil {
+		if q, c.updateSteps, err = st.planRowSteps(ctx, c.schema, update); err == nil {
 			c.update, err = st.optimizeForRow(ctx, q)
 		}
 	}
 	if err == nil {
-		c.check, err = st.optimizeForRow(ctx, c.change.Conflict.Check)
+		c.steps.viewCheck, err = st.optimizeForRow(ctx, c.change.Conflict.Check)
 	}
 	return err
 }
 
-// optimizeStages optimizes the stages of a change after its source, and returns that.
-func (st *statement) optimizeStages(ctx context.Context, c *binder.Change) (source *plan.Query, stages changeStages, err error) {
+// planRowSteps decides which steps the rows of a change take after its source, and returns that.
+func (st *statement) planRowSteps(ctx context.Context, schema *catalog.Schema, c *binder.Change) (source *plan.Query, steps rowSteps, err error) {
 	bound := binder.StagesOf(c)
-	stages.triggers = bound.Triggers
-	if stages.completion, err = st.optimizeForRow(ctx, bound.Completion); err == nil {
-		stages.returning, err = st.optimizeForRow(ctx, bound.Returning)
+	steps.triggers = bound.Triggers
+	if c.New && c.Table.IsPartition() && binder.RoutedFamily(c) == nil {
+		steps.checksBounds = !c.Old || c.Merges != nil || binder.MayLeaveBounds(schema, c.Table, c.Sets)
 	}
-	return bound.Source, stages, err
+	if steps.completion, err = st.optimizeForRow(ctx, bound.Completion); err == nil {
+		steps.returning, err = st.optimizeForRow(ctx, bound.Returning)
+	}
+	return bound.Source, steps, err
 }
 
 // optimizeForRow optimizes a query that runs for each row of a change. It returns nil for nil.

@@ -33,10 +33,9 @@ type compiled struct {
 	command         string
 	query           *plannedQuery            // returns the result rows, or the rows to change
 	change          *binder.Change           // nil for a query
-	stages          changeStages             // what follows query for each row of a change
+	steps           rowSteps                 // what follows query for each row of a change
 	update          *plannedQuery            // ON CONFLICT DO UPDATE; may be nil
-	updateStages    changeStages             // what follows update
-	check           *plannedQuery            // see binder.Conflict.Check; may be nil
+	updateSteps     rowSteps                 // what follows update
 	tables          []*catalog.Table         // tables that the statement names, or that its foreign keys read or change
 	tableLocks      []txn.ObjectLock         // on those that it names
 	written         [1]*catalog.Table        // change.Table

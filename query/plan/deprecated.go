@@ -512,7 +512,7 @@ func BindCreateView(schema *catalog.Schema, sql string, s *pgquery.ViewStmt) (*c
 //
 // Deprecated: Applications have no replacement.
 func BindCurrentOf(schema *catalog.Schema, sql string, n *pgquery.Node, key CursorKey, params []value.Type, returned ...SubqueryResult) (*Change, error) {
-	return binder.BindCurrentOf(context.Background(), schema, sql, n, key, params, returned...)
+	return binder.WithoutVerdict(binder.BindCurrentOf(context.Background(), schema, sql, n, key, params, returned...))
 }
 
 // BindDefault calls [binder.BindDefault].

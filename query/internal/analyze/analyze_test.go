@@ -34,7 +34,7 @@ func startNodes(t *testing.T, count int) ([]testnodes.Node, *catalog.Table) {
 		}
 	}
 	nodes[0].Commit(t, func(tx *txn.Tx) error {
-		return rowwriter.New(nodes[0].Runner).PutRows(t.Context(), tx, table, rows, true, 0, nil)
+		return rowwriter.New(nodes[0].Runner).PutRows(t.Context(), tx, table, rows)
 	})
 	_, err := nodes[0].Node.Split(t.Context(), table.RowKey(rows[rowCount/2]))
 	require.NoError(t, err)

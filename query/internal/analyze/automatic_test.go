@@ -121,7 +121,7 @@ func TestNodesShareTheirAnalyses(t *testing.T) {
 			for range 6 * minutes {
 				next++
 				nodes[0].Commit(t, func(tx *txn.Tx) error {
-					return rowwriter.New(nodes[0].Runner).PutRows(t.Context(), tx, table, [][]value.Value{{value.NewInt(value.Int4, next), {}}}, true, 0, nil)
+					return rowwriter.New(nodes[0].Runner).PutRows(t.Context(), tx, table, [][]value.Value{{value.NewInt(value.Int4, next), {}}})
 				})
 				var work sync.WaitGroup
 				for i, n := range nodes {

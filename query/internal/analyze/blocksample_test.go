@@ -30,7 +30,7 @@ func TestAnalyzeReadsSampleOfBlocks(t *testing.T) {
 		}
 		for part := range slices.Chunk(rows, 200) {
 			nodes[0].Commit(t, func(tx *txn.Tx) error {
-				return rowwriter.New(nodes[0].Runner).PutRows(t.Context(), tx, table, part, true, 0, nil)
+				return rowwriter.New(nodes[0].Runner).PutRows(t.Context(), tx, table, part)
 			})
 		}
 		statistics := func(node int) *catalog.Statistics {

@@ -37,12 +37,14 @@
 //	user functions  userfunction, useroverload, polymorphic, inline, procedure
 //	other routines  routine*: created aggregates and casts, and the members of extensions
 //	DML             insert*, update, merge, conflict, arbiter, currentof, copy, fieldassignment, subscriptassignment,
-//	                generated, trigger, viewchange
+//	                generated, trigger, viewchange, stages, verdict
+//	inheritance     family: a table with its partitions or children
 //	DDL             ddl*, createas
 //	stored SQL      storedsql, storedquery*, storedliteral, exprtext, resolvednames*, pinned*, print*, check,
 //	                indexexpression, formerbody, definitionformat
 //	catalog         system, systemcolumn, session
 //	privileges      privileges, callprivileges
+//	row security    policy: applies the policies of a table to its scans and to its new rows
 //
 // # Stored SQL
 //

@@ -79,10 +79,32 @@ func (b *binder) domainScope(d *catalog.Domain) (*scope, plan.ID) {
 	return s, s.sources[0].columns[0].id
 }
 
+// A domainCheck is a constraint of a domain, bound for one value. It passes unless its condition is false.
+type domainCheck struct {
+	cond   *plan.Expr
+	domain *catalog.Type
+	name   value.Value // null for NOT NULL
+}
+
+// call returns an expression that is e if the check passes, and otherwise fails.
+func (c domainCheck) call(e *plan.Expr) *plan.Expr {
+	name := &plan.Expr{Op: plan.Constant, Type: value.Type{Kind: value.Text}, Value: c.name}
+	typ := domainType(c.domain, c.domain.IsElementOf(e.Type)).Base()
+	return &plan.Expr{Op: plan.Call, Type: typ, Func: function.Scalars(function.CheckDomain)[0], Args: []*plan.Expr{e, c.cond, plan.TextConstant(c.domain.Name), name}}
+}
+
+// test returns the check as a test of a verdict.
+func (c domainCheck) test() ruleTest {
+	passes := &plan.Expr{Op: plan.Case, Type: plan.Boolean, Args: []*plan.Expr{plan.Negation(c.cond), truthConstant(false), truthConstant(true)}}
+	args := []value.Value{{}, value.NewBool(false), value.NewText(c.domain.Name), c.name}
+	return ruleTest{passes, violation{DomainRule, func() error {
+		_, err := function.Scalars(function.CheckDomain)[0].Call(args)
+		return err
+	}}}
+}
+
 // checkDomain wraps e, a value of the base type or an array of these, in the checks of the domain t. The result is e, or fails if a
 // constraint is violated.
-//
-// As in PostgreSQL, NOT NULL is checked first, and then the CHECK constraints in the order of their names.
 func (b *binder) checkDomain(e *plan.Expr, t *catalog.Type) (_ *plan.Expr, err error) {
 	if parent := b.schema.DomainOf(t.Domain.Base); parent != nil {
 		if e, err = b.checkDomain(e, parent); err != nil {
@@ -92,48 +114,68 @@ func (b *binder) checkDomain(e *plan.Expr, t *catalog.Type) (_ *plan.Expr, err e
 	if !t.Domain.NotNull && len(t.Domain.Checks) == 0 {
 		return e, nil
 	}
-	text := func(v value.Value) *plan.Expr {
-		return &plan.Expr{Op: plan.Constant, Type: value.Type{Kind: value.Text}, Value: v}
-	}
 	return b.computeOnce(e, func(e *plan.Expr) (*plan.Expr, error) {
-		checked, item, typ := e, e, domainType(t, t.IsElementOf(e.Type)).Base()
-		require := func(test func(item *plan.Expr) *plan.Expr, constraint value.Value) (err error) {
-			if t.IsElementOf(e.Type) {
-				item = plan.ColumnRef(b.newID(), e.Type.ElementType())
-			}
-			condition := test(item)
-			if item != e {
-				condition, err = b.anyByQuery(condition, item, e, true)
-			}
-			args := []*plan.Expr{checked, condition, text(value.NewText(t.Name)), text(constraint)}
-			checked = &plan.Expr{Op: plan.Call, Type: typ, Func: function.Scalars(function.CheckDomain)[0], Args: args}
-			return err
+		checks, err := b.domainChecks(e, t)
+		for _, c := range checks {
+			e = c.call(e)
 		}
-		if t.Domain.NotNull {
-			isPresent := func(e *plan.Expr) *plan.Expr {
-				return plan.Negation(&plan.Expr{Op: plan.IsNull, Type: plan.Boolean, Args: []*plan.Expr{e}})
-			}
-			if err := require(isPresent, value.Value{}); err != nil {
-				return nil, err
-			}
-		}
-		inner := &binder{resolver: resolver{schema: b.schema}, ctx: b.ctx, lastID: b.lastID}
-		s, id := inner.domainScope(t.Domain)
-		for _, c := range sorting.Collect(slices.Values(t.Domain.Checks), func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) }) {
-			condition, err := inner.storedCondition(s, c.Condition)
-			if err == nil {
-				err = b.countCopies(e, 1)
-			}
-			if err == nil {
-				b.lastID = inner.lastID
-				err = require(func(e *plan.Expr) *plan.Expr { return plan.Substitute(condition, map[plan.ID]*plan.Expr{id: e}) }, value.NewText(c.Name))
-				inner.lastID = b.lastID
-			}
-			if err != nil {
-				return nil, err
-			}
-		}
-		b.lastID, b.needs, b.procedures = inner.lastID, append(b.needs, inner.needs...), b.procedures || inner.procedures
-		return checked, nil
+		return e, err
 	})
+}
+
+// domainTests is checkDomain for a column, as tests of a verdict.
+func (b *binder) domainTests(column *plan.Expr, t *catalog.Type) (tests []ruleTest, err error) {
+	if parent := b.schema.DomainOf(t.Domain.Base); parent != nil {
+		if tests, err = b.domainTests(column, parent); err != nil {
+			return nil, err
+		}
+	}
+	checks, err := b.domainChecks(column, t)
+	for _, c := range checks {
+		tests = append(tests, c.test())
+	}
+	return tests, err
+}
+
+// domainChecks binds the domain's own constraints for e, which they copy. As in PostgreSQL, NOT NULL comes first, and then the CHECK
+// constraints in the order of their names.
+func (b *binder) domainChecks(e *plan.Expr, t *catalog.Type) (checks []domainCheck, _ error) {
+	require := func(test func(item *plan.Expr) *plan.Expr, name value.Value) (err error) {
+		item := e
+		if t.IsElementOf(e.Type) {
+			item = plan.ColumnRef(b.newID(), e.Type.ElementType())
+		}
+		condition := test(item)
+		if item != e {
+			condition, err = b.anyByQuery(condition, item, e, true)
+		}
+		checks = append(checks, domainCheck{condition, t, name})
+		return err
+	}
+	if t.Domain.NotNull {
+		isPresent := func(e *plan.Expr) *plan.Expr {
+			return plan.Negation(&plan.Expr{Op: plan.IsNull, Type: plan.Boolean, Args: []*plan.Expr{e}})
+		}
+		if err := require(isPresent, value.Value{}); err != nil {
+			return nil, err
+		}
+	}
+	inner := &binder{resolver: resolver{schema: b.schema}, ctx: b.ctx, lastID: b.lastID}
+	s, id := inner.domainScope(t.Domain)
+	for _, c := range sorting.Collect(slices.Values(t.Domain.Checks), func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) }) {
+		condition, err := inner.storedCondition(s, c.Condition)
+		if err == nil {
+			err = b.countCopies(e, 1)
+		}
+		if err == nil {
+			b.lastID = inner.lastID
+			err = require(func(e *plan.Expr) *plan.Expr { return plan.Substitute(condition, map[plan.ID]*plan.Expr{id: e}) }, value.NewText(c.Name))
+			inner.lastID = b.lastID
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	b.lastID, b.needs, b.procedures = inner.lastID, append(b.needs, inner.needs...), b.procedures || inner.procedures
+	return checks, nil
 }

@@ -203,15 +203,21 @@ func RoutedFamily(c *Change) *inheritance.Family {
 // CopyChange returns the change that a COPY into t makes, which has no plan.
 func CopyChange(t *catalog.Table) Change {
 	f := new(binder).familyToFill(t)
-	return Change{Table: shapeOf(t, f), New: true, family: f}
+	return Change{Table: shapeOf(t, f), New: true, Once: true, Rows: rowsOf(shapeOf(t, f)), family: f}
+}
+
+// rowsOf returns a query without a plan, which describes the rows of a table.
+func rowsOf(t *catalog.Table) *plan.Query {
+	q := &plan.Query{Columns: make([]plan.Output, len(t.Columns))}
+	for i := range t.Columns {
+		q.Columns[i].Type = t.Columns[i].Type
+	}
+	return q
 }
 
 // MemberChange returns the part of a routed change that does one thing to one member. Its rows have only the versions.
 func MemberChange(c *Change, t *catalog.Table, e catalog.Event) (own *Change, err error) {
-	own = &Change{Table: t, Old: e != catalog.Insert, New: e != catalog.Delete, Once: true, Rows: new(plan.Query), Cursor: c.Cursor}
-	for _, column := range t.Columns {
-		own.Rows.Columns = append(own.Rows.Columns, plan.Output{Type: column.Type})
-	}
+	own = &Change{Table: t, Old: e != catalog.Insert, New: e != catalog.Delete, Once: true, Rows: rowsOf(t), Cursor: c.Cursor}
 	if e == catalog.Update {
 		own.Rows.Columns = slices.Repeat(own.Rows.Columns, 2)
 		own.Sets, err = (&binder{assigned: t.ColumnsOf(c.Table, c.Sets)}).updatedColumns(t, nil)

@@ -12,8 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A new row is completed after its BEFORE triggers: its generated columns are computed, and its values are checked by the domains of
-// their columns.
+// The domains of a table's columns test the values that a statement assigns. A new row is completed after its BEFORE triggers: its
+// generated columns are computed, and the domains check what the triggers have assigned.
 
 const generatedPlace = "column generation expressions"
 
@@ -108,47 +108,116 @@ func (b *binder) generatedValue(t *catalog.Table, column int, row []*plan.Expr) 
 // that have not changed, and generated columns that read only those. The expressions of the row are copied, so they
 // must not be volatile.
 func (b *binder) completeRow(t *catalog.Table, row []*plan.Expr, changed func(column int) bool) ([]*plan.Expr, error) {
+	out, err := b.generateColumns(t, row, changed)
+	if err != nil {
+		return nil, err
+	}
+	return out, b.checkAssigned(t, out, changed)
+}
+
+// generateColumns is completeRow for the generated columns.
+func (b *binder) generateColumns(t *catalog.Table, row []*plan.Expr, changed func(column int) bool) ([]*plan.Expr, error) {
 	out := slices.Clone(row)
 	for i, c := range t.Columns {
-		isNew := changed(i)
-		if c.Generated != "" {
-			needs := b.needs
-			e, reads, err := b.generatedValue(t, i, row)
-			if err != nil {
-				return nil, err
-			}
-			if isNew = isNew || slices.ContainsFunc(reads, changed); isNew {
-				out[i] = e
-			} else {
-				b.needs = needs // its functions are not called
-			}
+		if c.Generated == "" {
+			continue
 		}
-		if d := b.schema.Types[c.Domain]; d != nil && isNew {
-			var err error
-			if out[i], err = b.checkDomain(out[i], d); err != nil {
-				return nil, err
-			}
+		needs := b.needs
+		e, reads, err := b.generatedValue(t, i, row)
+		if err == nil && !changed(i) && !slices.ContainsFunc(reads, changed) {
+			b.needs = needs // its functions are not called
+			continue
 		}
+		if d := b.schema.Types[c.Domain]; d != nil && err == nil {
+			e, err = b.checkDomain(e, d)
+		}
+		if err != nil {
+			return nil, err
+		}
+		out[i] = e
 	}
 	return out, nil
 }
 
-// withCompletedRow applies completeRow to next, the new row of an INSERT or UPDATE. old is nil for an INSERT, and
-// others are the statement's other tables. It returns a projection over rel that keeps their columns and computes
-// the changed ones once, and the completed row, which refers to that projection.
-func (b *binder) withCompletedRow(t *catalog.Table, rel plan.Rel, old []namedColumn, next []*plan.Expr, others []*source) (plan.Rel, []*plan.Expr, error) {
-	if next == nil || !t.CompletesRows() {
-		return rel, next, nil
+// checkAssigned is completeRow for the other columns, in place.
+func (b *binder) checkAssigned(t *catalog.Table, row []*plan.Expr, changed func(column int) bool) (err error) {
+	for i := 0; err == nil && i < len(t.Columns); i++ {
+		if d := b.assignedDomain(&t.Columns[i]); d != nil && changed(i) {
+			row[i], err = b.checkDomain(row[i], d)
+		}
 	}
+	return err
+}
+
+// assignedDomain returns the domain of a column, nil if it has none or is generated.
+func (b *binder) assignedDomain(c *catalog.Column) *catalog.Type {
+	if c.Generated != "" {
+		return nil
+	}
+	return b.schema.Types[c.Domain]
+}
+
+// computeNewRow returns a projection over rel that computes the changed columns of next once, and the row that refers to it. It keeps old,
+// which is nil for an INSERT, and the columns of others, the statement's other tables.
+func (b *binder) computeNewRow(t *catalog.Table, rel plan.Rel, old []namedColumn, next []*plan.Expr, others []*source) (*plan.Project, []*plan.Expr) {
 	p, row := keepColumns(rel, old, others), slices.Clone(next)
-	changed := func(i int) bool { return old == nil || next[i].Op != plan.Column || next[i].ID != old[i].id }
 	for i, e := range next {
-		if changed(i) {
+		if isChanged(old, next, i) {
 			row[i] = plan.ColumnRef(b.newID(), t.Columns[i].Type)
 			p.Columns = append(p.Columns, plan.Computed{ID: row[i].ID, Expr: e})
 		}
 	}
-	row, err := b.completeRow(t, row, changed)
+	return p, row
+}
+
+func isChanged(old []namedColumn, next []*plan.Expr, column int) bool {
+	return old == nil || next[column].Op != plan.Column || next[column].ID != old[column].id
+}
+
+// withDomainTests adds the domains' tests of next, the row that a change proposes, to its verdict. It is like computeNewRow.
+func (b *binder) withDomainTests(c *Change, rel plan.Rel, old []namedColumn, next []*plan.Expr, others []*source) (plan.Rel, []*plan.Expr, error) {
+	t := c.Table
+	if next == nil || !slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return b.assignedDomain(&c) != nil }) {
+		return rel, next, nil
+	}
+	p, row := b.computeNewRow(t, rel, old, next, others)
+	tested := keepColumns(p, old, others)
+	var tests []ruleTest
+	for i, e := range row {
+		if !isChanged(old, next, i) {
+			continue
+		}
+		tested.Columns = append(tested.Columns, plan.Computed{ID: e.ID, Expr: plan.ColumnRef(e.ID, e.Type)})
+		if d := b.assignedDomain(&t.Columns[i]); d != nil {
+			more, err := b.domainTests(e, d)
+			if err != nil {
+				return nil, nil, err
+			}
+			tests = append(tests, more...)
+		}
+	}
+	if len(tests) == 0 {
+		return rel, next, nil
+	}
+	b.addTests(&c.verdict, tested, tests)
+	return tested, row, nil
+}
+
+// withCompletedRow completes next, the new row of a change after its triggers. It is like computeNewRow.
+func (b *binder) withCompletedRow(c *Change, rel plan.Rel, old []namedColumn, next []*plan.Expr, others []*source) (plan.Rel, []*plan.Expr, error) {
+	t := c.Table
+	if next == nil || !t.CompletesRows() {
+		return rel, next, nil
+	}
+	changed := func(i int) bool { return isChanged(old, next, i) }
+	p, row := b.computeNewRow(t, rel, old, next, others)
+	row, err := b.generateColumns(t, row, changed)
+	if err == nil && len(c.before) > 0 {
+		err = b.checkAssigned(t, row, changed)
+	}
+	for i := 0; err == nil && i < len(row); i++ {
+		row[i] = c.verdict.guard(row[i])
+	}
 	return p, row, err
 }
 
@@ -163,13 +232,33 @@ type RowCompletion struct {
 
 // BindRowCompletion binds the generated columns of a table, and the checks of its domains.
 func BindRowCompletion(t *catalog.Table) (*RowCompletion, error) {
+	return BindCompletionParts(t, DomainChecks|GeneratedColumns)
+}
+
+// CompletionParts selects what a RowCompletion does.
+type CompletionParts byte
+
+// The parts. The domains of generated columns belong to these.
+const (
+	DomainChecks CompletionParts = 1 << iota
+	GeneratedColumns
+)
+
+// BindCompletionParts is BindRowCompletion for some parts.
+func BindCompletionParts(t *catalog.Table, parts CompletionParts) (out *RowCompletion, err error) {
 	b, out := &binder{resolver: resolver{schema: t.Scope(), stored: true}}, new(RowCompletion)
 	var row []*plan.Expr
 	for _, c := range t.Columns {
 		row = append(row, plan.ColumnRef(b.newID(), c.Type))
 		out.Columns, out.Types = append(out.Columns, b.lastID), append(out.Types, c.Type)
 	}
-	completed, err := b.completeRow(t, row, func(int) bool { return true })
+	completed, all := slices.Clone(row), func(int) bool { return true }
+	if parts&GeneratedColumns != 0 {
+		completed, err = b.generateColumns(t, row, all)
+	}
+	if parts&DomainChecks != 0 && err == nil {
+		err = b.checkAssigned(t, completed, all)
+	}
 	for i, e := range completed {
 		if e != row[i] {
 			out.Places, out.List = append(out.Places, i), append(out.List, e)

@@ -17,14 +17,14 @@ import (
 
 // Every DML statement is bound as a query that returns the affected rows: the old row, the new row and the RETURNING
 // columns side by side. The plan writes nothing. The session runs it, and writes the rows and their index entries.
-// buildChange stacks the steps in PostgreSQL's order: BEFORE row triggers, generated columns and domain checks, the check
+// buildChange stacks what the plan computes in PostgreSQL's order: domains, BEFORE row triggers, generated columns, policies, the check
 // options of views, RETURNING. Where the session must act between two steps, StagesOf cuts the plan.
 
 // A Change is a bound INSERT, UPDATE, DELETE or MERGE.
 type Change struct {
 	Table *catalog.Table
 	// Rows computes the affected rows. Its columns are those of the old row if Old is set, those of the new row
-	// if New is set, and the RETURNING columns.
+	// if New is set, the clause of a MERGE, the verdict if it has tests, and the RETURNING columns.
 	Rows     *plan.Query
 	Old, New bool
 	// Once is true if Rows returns each row of the table at most once.
@@ -37,7 +37,7 @@ type Change struct {
 	Returned int
 	// Sets are the columns that an UPDATE assigns.
 	Sets []int
-	// Merges are the actions of the WHEN clauses of a MERGE, nil for other statements. The last column of Rows is the
+	// Merges are the actions of the WHEN clauses of a MERGE, nil for other statements. The column after the new row is the
 	// index of a row's clause.
 	Merges []catalog.Event
 	// Cursor is the cursor of WHERE CURRENT OF, empty for other statements.
@@ -50,13 +50,14 @@ type Change struct {
 	before                       []*catalog.Trigger
 	triggerInput, returningInput *plan.Project
 	// family is that of the table which the statement names, and may be nil. Table is then its table, or its only member.
-	family *inheritance.Family
+	family  *inheritance.Family
+	verdict verdict
 }
 
 // BindInsert binds an INSERT. The parameters are those of Bind.
 func BindInsert(schema *catalog.Schema, sql string, s *pgquery.InsertStmt, params []value.Type, returned ...SubqueryResult) (*Change, error) {
 	b := &binder{resolver: resolver{schema: schema, sql: sql}, params: slices.Clone(params), returned: returned}
-	return b.bindInsert(s)
+	return WithoutVerdict(b.bindInsert(s))
 }
 
 // bindInsert binds an INSERT with its WITH, ON CONFLICT and RETURNING clauses, and requires the INSERT privilege.
@@ -251,7 +252,8 @@ func (b *binder) buildChange(c *Change, rel plan.Rel, old []namedColumn, next []
 			c.Sets = append(c.Sets, i)
 		}
 	}
-	rel, next, err := b.withNewRow(c, rel, old, next, s.sources)
+	v, others := &c.verdict, s.sources
+	rel, next, err := b.withNewRow(c, rel, old, next, others)
 	if err != nil {
 		return nil, err
 	}
@@ -261,19 +263,27 @@ func (b *binder) buildChange(c *Change, rel plan.Rel, old []namedColumn, next []
 	if next != nil {
 		row = all[len(old):]
 	}
+	versions := len(all)
+	if c.Merges != nil { // its only other column is the clause
+		all, others = append(all, others[0].columns[0]), nil
+	}
+	for _, n := range v.after(all[versions:]) {
+		p.Columns = append(p.Columns, plan.Computed{ID: n.id, Expr: plan.ColumnRef(n.id, n.typ)})
+	}
 	if member != nil {
 		row = b.asFamilyRow(member, row, func(absent plan.Computed) { p.Columns = append(p.Columns, absent) })
 	}
-	if p, err = b.checkNewRow(c, p, all, row, s.sources); err != nil {
+	if p, err = b.withPolicyTests(c, p, all, row, others); err != nil {
 		return nil, err
 	}
 	c.Rows.Rel = p
 	if b.through != nil && (len(returning) > 0 || b.through.hasCheckOption()) {
-		if p, row, err = b.showChangedRow(c, p, all, row, s.sources); err != nil {
+		if p, row, err = b.showChangedRow(c, p, all, row, others); err != nil {
 			return nil, err
 		}
 		c.Rows.Rel = p
 	}
+	all = v.after(all)
 	if len(returning) > 0 {
 		in, err := b.returningScope(c, p, row, s, r)
 		if err != nil {
@@ -289,9 +299,13 @@ func (b *binder) buildChange(c *Change, rel plan.Rel, old []namedColumn, next []
 // withNewRow adds the steps between the row that a change proposes and the row that it stores, and returns the latter.
 func (b *binder) withNewRow(c *Change, rel plan.Rel, old []namedColumn, next []*plan.Expr, others []*source) (_ plan.Rel, _ []*plan.Expr, err error) {
 	t := c.Table
+	if rel, next, err = b.withDomainTests(c, rel, old, next, others); err != nil {
+		return nil, nil, err
+	}
+	others = c.verdict.among(c, others)
 	rel, next = b.withTriggerInput(c, rel, old, next, others)
 	if RoutedFamily(c) == nil { // otherwise each member completes its rows
-		if rel, next, err = b.withCompletedRow(t, rel, old, next, others); err != nil {
+		if rel, next, err = b.withCompletedRow(c, rel, old, next, others); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -387,7 +401,7 @@ func (b *binder) bindReturning(c *Change, p *plan.Project, all []namedColumn, in
 			n.typ = target.expr.Type
 		}
 		all = append(all, n)
-		last.Columns = append(last.Columns, plan.Computed{ID: n.id, Expr: e})
+		last.Columns = append(last.Columns, plan.Computed{ID: n.id, Expr: c.verdict.guard(e)})
 	}
 	c.Rows.Rel, c.Returns, c.Returned, c.returningInput = last, true, len(targets), p
 	return all, nil

@@ -24,7 +24,7 @@ type mergeClause struct {
 // BindMerge binds a MERGE. The parameters are those of Bind.
 func BindMerge(schema *catalog.Schema, sql string, s *pgquery.MergeStmt, params []value.Type, returned ...SubqueryResult) (*Change, error) {
 	b := &binder{resolver: resolver{schema: schema, sql: sql}, params: slices.Clone(params), returned: returned}
-	return b.bindMerge(s)
+	return WithoutVerdict(b.bindMerge(s))
 }
 
 func (b *binder) bindMerge(s *pgquery.MergeStmt) (*Change, error) {
@@ -62,20 +62,17 @@ func (b *binder) bindMerge(s *pgquery.MergeStmt) (*Change, error) {
 			}
 		}
 	}
-	// The number of the clause is the last column, like one of RETURNING.
-	const name = "*clause*"
-	clause := &scope{sources: []*source{{columns: []namedColumn{{name: name, id: chosen.ID, typ: chosen.Type}}}}}
-	last := pgquery.MakeResTargetNodeWithVal(pgquery.MakeColumnRefNode([]*pgquery.Node{pgquery.MakeStrNode(name)}, -1), -1)
+	clause := &scope{sources: []*source{{columns: []namedColumn{{name: "*clause*", id: chosen.ID, typ: chosen.Type}}}}}
 	rel := &plan.Filter{Input: p, Cond: plan.Negation(&plan.Expr{Op: plan.IsNull, Type: plan.Boolean, Args: []*plan.Expr{chosen}})}
 	if g := b.targetGuard(t); g != nil {
-		rel = &plan.Filter{Input: rel}
-		if rel.Cond, err = b.enforceByClause(g, old, events, chosen, mergedRowRule, catalog.Insert); err != nil {
+		tests, err := b.testsByClause(g, old, events, chosen, mergedRowRule, catalog.Insert)
+		if err != nil {
 			return nil, err
 		}
+		rel = &plan.Filter{Input: rel, Cond: requireTests(tests)}
 	}
-	c, err := b.buildChange(&Change{Table: t, Merges: events}, rel, old, next, clause, s.Relation, []*pgquery.Node{last})
+	c, err := b.buildChange(&Change{Table: t, Merges: events}, rel, old, next, clause, s.Relation, nil)
 	if err == nil {
-		c.Returns = false
 		c.Once = true // a repeated row is an error
 		c.Sets, err = b.updatedColumns(t, next)
 	}

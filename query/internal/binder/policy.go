@@ -19,8 +19,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// Row-level security is a rewrite. USING is a filter at the scan, behind a plan.Barrier. WITH CHECK fails for a new row, at the step of the
-// check options of views. The result depends on the role only through the answers to some questions, so roles with the same answers share
+// Row-level security is a rewrite. USING is a filter at the scan, behind a plan.Barrier. WITH CHECK is a test in the verdict of a new
+// row. The result depends on the role only through the answers to some questions, so roles with the same answers share
 // a plan.
 
 // A Question asks whether a table restricts a role, or if Policy is set whether that applies to the role.
@@ -253,63 +253,77 @@ var (
 	mergedRowRule   = rowRule{usingClause, "target row violates row-level security policy%s (USING expression) for table %q"}
 )
 
-// enforceRule returns a condition that fails with an error unless the policies for a command allow a row.
-func (b *binder) enforceRule(g *guard, row []namedColumn, command catalog.Event, rule rowRule, reads bool) (*plan.Expr, error) {
-	tests, err := b.testsOfCommand(g, row, command, rule.clause, reads)
-	call := &plan.Expr{Op: plan.Call, Type: plan.Boolean, Func: policyCheckCall}
-	for _, t := range tests {
+// policyTests returns the tests by which the policies for a command allow a row.
+func (b *binder) policyTests(g *guard, row []namedColumn, command catalog.Event, rule rowRule, reads bool) (tests []ruleTest, err error) {
+	list, err := b.testsOfCommand(g, row, command, rule.clause, reads)
+	for _, t := range list {
 		if t.policy != "" {
 			t.policy = " " + strconv.Quote(t.policy)
 		}
-		call.Args = append(call.Args, t.cond, plan.TextConstant(fmt.Sprintf(rule.message, t.policy, g.table.Name)))
+		message := fmt.Sprintf(rule.message, t.policy, g.table.Name)
+		tests = append(tests, ruleTest{t.cond, violation{PolicyRule, func() error { return sqlstate.New(sqlstate.InsufficientPrivilege, "%s", message) }}})
 	}
-	return call, err
+	return tests, err
 }
 
-// policyCheckCall is like checkOptionCall. Its arguments are conditions, each followed by its message.
-var policyCheckCall = function.Local(
-	function.Scalar{Name: "policy check", Args: []value.Kind{value.Null}, More: true, Result: value.Bool, Nulls: true, Volatile: true},
-	func(a []value.Value) (value.Value, error) {
-		for test := range slices.Chunk(a, 2) {
-			if test[0].IsNull() || !test[0].Bool() {
-				return value.Value{}, sqlstate.New(sqlstate.InsufficientPrivilege, "%s", test[1].Text())
-			}
+// requireTests returns a condition that fails at once unless all tests pass. It is for an existing row, which no other expression may see
+// before. It is volatile, so that it is not computed for rows that a later condition removes.
+func requireTests(tests []ruleTest) *plan.Expr {
+	signature := function.Scalar{Name: "policy check", Args: []value.Kind{value.Null}, More: true, Result: value.Bool, Nulls: true, Volatile: true}
+	call := &plan.Expr{Op: plan.Call, Type: plan.Boolean, Args: []*plan.Expr{truthConstant(true)}}
+	call.Func = function.Local(signature, func(a []value.Value) (value.Value, error) {
+		if i := slices.IndexFunc(a[1:], func(v value.Value) bool { return v.IsNull() || !v.Bool() }); i >= 0 {
+			return value.Value{}, tests[i].err()
 		}
 		return a[0], nil
 	})
+	for _, t := range tests {
+		call.Args = append(call.Args, t.cond)
+	}
+	return call
+}
 
-// enforceByClause is enforceRule for a MERGE, by the action of the clause with the number chosen. Rows of the action except pass.
-func (b *binder) enforceByClause(g *guard, row []namedColumn, actions []catalog.Event, chosen *plan.Expr, rule rowRule, except catalog.Event) (*plan.Expr, error) {
-	all := truthConstant(true)
+// testsByClause is policyTests for a MERGE, by the action of the clause with the number chosen. Rows of the action except pass.
+func (b *binder) testsByClause(g *guard, row []namedColumn, actions []catalog.Event, chosen *plan.Expr, rule rowRule, except catalog.Event) (all []ruleTest, _ error) {
 	for i, action := range actions {
 		if action == "" || action == except {
 			continue
 		}
-		check, err := b.enforceRule(g, row, action, rule, action == catalog.Update && b.changeReadsRows())
+		tests, err := b.policyTests(g, row, action, rule, action == catalog.Update && b.changeReadsRows())
 		if err != nil {
 			return nil, err
 		}
-		number := &plan.Expr{Op: plan.Constant, Type: chosen.Type, Value: value.NewInt(value.Int4, int64(i))}
-		all = &plan.Expr{Op: plan.Case, Type: plan.Boolean, Args: []*plan.Expr{{Op: plan.Compare, Type: plan.Boolean, Args: []*plan.Expr{chosen, number}}, check, all}}
+		for _, t := range tests {
+			number := &plan.Expr{Op: plan.Constant, Type: chosen.Type, Value: value.NewInt(value.Int4, int64(i))}
+			isChosen := &plan.Expr{Op: plan.Compare, Type: plan.Boolean, Args: []*plan.Expr{chosen, number}}
+			t.cond = &plan.Expr{Op: plan.Case, Type: plan.Boolean, Args: []*plan.Expr{isChosen, t.cond, truthConstant(true)}}
+			all = append(all, t)
+		}
 	}
 	return all, nil
 }
 
-// checkNewRow adds the policies' check of row above p, the projection of a change with the columns all. It is like showChangedRow.
-func (b *binder) checkNewRow(c *Change, p *plan.Project, all, row []namedColumn, others []*source) (_ *plan.Project, err error) {
+// withPolicyTests adds the policies' tests of the new row to the verdict, above p, the projection of a change with the columns all. It is
+// like showChangedRow.
+func (b *binder) withPolicyTests(c *Change, p *plan.Project, all, row []namedColumn, others []*source) (_ *plan.Project, err error) {
 	g := b.targetGuard(c.Table)
 	if g == nil || !c.New {
 		return p, nil
 	}
-	filter := &plan.Filter{Input: p}
+	var tests []ruleTest
 	if c.Merges == nil {
-		filter.Cond, err = b.enforceRule(g, row, c.Event(), newRowRule, b.changeReadsRows())
+		tests, err = b.policyTests(g, row, c.Event(), newRowRule, b.changeReadsRows())
 	} else {
-		clause := others[0].columns[0]
-		filter.Cond, err = b.enforceByClause(g, row, c.Merges, plan.ColumnRef(clause.id, clause.typ), newRowRule, catalog.Delete)
+		clause := all[c.versionColumns()]
+		tests, err = b.testsByClause(g, row, c.Merges, plan.ColumnRef(clause.id, clause.typ), newRowRule, catalog.Delete)
+	}
+	if err != nil || len(tests) == 0 {
+		return p, err
 	}
 	p.Columns = append(p.Columns, keepColumns(nil, nil, others).Columns...)
-	return keepColumns(filter, slices.Concat(all, row), nil), err
+	tested := keepColumns(p, slices.Concat(all, row), others)
+	b.addTests(&c.verdict, tested, tests)
+	return keepColumns(tested, slices.Concat(c.verdict.after(all), row), nil), nil
 }
 
 // checkConflictingRow adds the policies' check of the existing row to cond, the WHERE clause of ON CONFLICT DO UPDATE, which may be nil.
@@ -319,7 +333,8 @@ func (b *binder) checkConflictingRow(t *catalog.Table, row []namedColumn, cond *
 	if g == nil {
 		return cond, nil
 	}
-	check, err := b.enforceRule(g, row, catalog.Update, conflictRowRule, b.changeReadsRows())
+	tests, err := b.policyTests(g, row, catalog.Update, conflictRowRule, b.changeReadsRows())
+	check := requireTests(tests)
 	if cond == nil {
 		return check, err
 	}

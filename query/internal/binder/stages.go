@@ -37,7 +37,7 @@ func StagesOf(c *Change) Stages {
 
 // cutChange splits a plan of a change above an operator, whose first columns are the versions of the row.
 func cutChange(c *Change, q *plan.Query, at *plan.Project, params []value.Type) (below, above *plan.Query) {
-	versions := len(c.Rows.Columns) - c.Returned
+	versions := c.versionColumns()
 	lower, upper, row := *q, *q, &plan.Values{Rows: make([][]*plan.Expr, 1)}
 	lower.Rel, lower.Columns = at, nil
 	upper.Rel, upper.Params = plan.Replace(q.Rel, at, row), slices.Clone(params)

@@ -18,7 +18,7 @@ import (
 // BindUpdate binds an UPDATE. The parameters are those of Bind.
 func BindUpdate(schema *catalog.Schema, sql string, s *pgquery.UpdateStmt, params []value.Type, returned ...SubqueryResult) (*Change, error) {
 	b := &binder{resolver: resolver{schema: schema, sql: sql}, params: slices.Clone(params), returned: returned}
-	return b.bindUpdate(s)
+	return WithoutVerdict(b.bindUpdate(s))
 }
 
 func (b *binder) bindUpdate(s *pgquery.UpdateStmt) (*Change, error) {

@@ -7,13 +7,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
-	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // An INSERT, UPDATE or DELETE that names a simple view changes the table below it (PostgreSQL's automatically updatable views).
@@ -34,7 +32,7 @@ type viewFilter byte
 const (
 	keepAllRows   viewFilter = iota
 	hideOtherRows            // as in a query
-	checkNewRows             // fail, for the views that WITH CHECK OPTION covers
+	checkNewRows             // tests in the verdict, for the views that WITH CHECK OPTION covers
 )
 
 // changeVerbs are the words for the changes in errors.
@@ -147,8 +145,9 @@ func (b *binder) requireOnTarget(t *catalog.Table, privileges catalog.Privileges
 }
 
 // showThroughViews adds the operators that show a row of the table as the view that the statement names does. row are the table's
-// columns in rel, and kept all columns of rel that stay available. It returns the view's columns.
-func (b *binder) showThroughViews(rel plan.Rel, row, kept []namedColumn, filter viewFilter) (_ plan.Rel, _ []namedColumn, err error) {
+// columns in rel, and kept all other columns of rel that stay available. v is the verdict of a changed row, and nil for other rows. It
+// returns the view's columns.
+func (b *binder) showThroughViews(rel plan.Rel, row, kept []namedColumn, filter viewFilter, v *verdict) (_ plan.Rel, _ []namedColumn, err error) {
 	first := len(b.needs)
 	for i, l := range slices.Backward(b.through) {
 		levelFilter := filter
@@ -156,7 +155,7 @@ func (b *binder) showThroughViews(rel plan.Rel, row, kept []namedColumn, filter 
 			levelFilter = keepAllRows
 		}
 		leave := b.enterView(l.view)
-		rel, row, err = b.showThroughView(l, rel, row, kept, levelFilter)
+		rel, row, err = b.showThroughView(l, rel, row, kept, levelFilter, v)
 		if leave(); err != nil {
 			return nil, nil, err
 		}
@@ -168,7 +167,7 @@ func (b *binder) showThroughViews(rel plan.Rel, row, kept []namedColumn, filter 
 }
 
 // showThroughView is showThroughViews for one view. row are the columns of the relation that it reads.
-func (b *binder) showThroughView(l viewLevel, rel plan.Rel, row, kept []namedColumn, filter viewFilter) (plan.Rel, []namedColumn, error) {
+func (b *binder) showThroughView(l viewLevel, rel plan.Rel, row, kept []namedColumn, filter viewFilter, v *verdict) (plan.Rel, []namedColumn, error) {
 	t, q := l.source.Table, l.source.Query
 	from := q.FromClause[0].GetRangeVar()
 	b.requirePrivilege(t, catalog.MaySelect)
@@ -180,7 +179,7 @@ func (b *binder) showThroughView(l viewLevel, rel plan.Rel, row, kept []namedCol
 	in := &scope{sources: []*source{src}}
 	if !t.IsView() {
 		src.table = t
-		rel = b.withSystemColumns(keepColumns(rel, kept, in.sources), in.sources, system.PlaceOf(t, 0).Table, false)
+		rel = b.withSystemColumns(keepColumns(rel, v.after(kept), in.sources), in.sources, system.PlaceOf(t, 0).Table, false)
 	}
 	if q.WhereClause != nil && filter != keepAllRows {
 		cond, err := b.condition(in, q.WhereClause, "WHERE")
@@ -188,10 +187,12 @@ func (b *binder) showThroughView(l viewLevel, rel plan.Rel, row, kept []namedCol
 			return nil, nil, err
 		}
 		if filter == checkNewRows {
-			name := &plan.Expr{Op: plan.Constant, Type: value.Type{Kind: value.Text}, Value: value.NewText(l.view.Name)}
-			cond = &plan.Expr{Op: plan.Call, Type: plan.Boolean, Func: checkOptionCall, Args: []*plan.Expr{cond, name}}
+			tested := keepColumns(rel, kept, in.sources)
+			b.addTests(v, tested, []ruleTest{{cond, checkOptionViolation(l.view.Name)}})
+			rel = tested
+		} else {
+			rel = &plan.Filter{Input: rel, Cond: cond}
 		}
-		rel = &plan.Filter{Input: rel, Cond: cond}
 	}
 	if filter == hideOtherRows {
 		rel = plan.BehindBarrier(rel, l.view)
@@ -200,11 +201,11 @@ func (b *binder) showThroughView(l viewLevel, rel plan.Rel, row, kept []namedCol
 	if err != nil {
 		return nil, nil, err
 	}
-	p, out := keepColumns(rel, kept, nil), make([]namedColumn, len(targets))
+	p, out := keepColumns(rel, v.after(kept), nil), make([]namedColumn, len(targets))
 	for i, target := range targets {
 		e := b.unknownAsText(target.expr)
 		out[i] = namedColumn{id: b.newID(), typ: e.Type}
-		p.Columns = append(p.Columns, plan.Computed{ID: out[i].id, Expr: e})
+		p.Columns = append(p.Columns, plan.Computed{ID: out[i].id, Expr: v.guard(e)})
 	}
 	return p, namedAs(l.view, out), nil
 }
@@ -221,16 +222,11 @@ func namedAs(t *catalog.Table, row []namedColumn) []namedColumn {
 	return out
 }
 
-// checkOptionCall returns true if its condition is, and otherwise fails. It is volatile, so that it is not called for rows that a
-// later condition removes.
-var checkOptionCall = function.Local(
-	function.Scalar{Name: "check option", Args: []value.Kind{value.Bool, value.Text}, Result: value.Bool, Nulls: true, Volatile: true},
-	func(a []value.Value) (value.Value, error) {
-		if a[0].IsNull() || !a[0].Bool() {
-			return value.Value{}, sqlstate.New(sqlstate.WithCheckOptionViolation, "new row violates check option for view %q", a[1].Text())
-		}
-		return a[0], nil
-	})
+func checkOptionViolation(view string) violation {
+	return violation{ViewRule, func() error {
+		return sqlstate.New(sqlstate.WithCheckOptionViolation, "new row violates check option for view %q", view)
+	}}
+}
 
 // viewSource returns the source by which a statement refers to the view that r names. Its first columns are row, those of the table,
 // as for a statement that names the table, but they are hidden. The view's columns follow.
@@ -251,7 +247,7 @@ func (b *binder) scanThroughViews(t *catalog.Table, r *pgquery.RangeVar) (plan.R
 	if err != nil {
 		return nil, nil, err
 	}
-	rel, shown, err := b.showThroughViews(scan, row, row, hideOtherRows)
+	rel, shown, err := b.showThroughViews(scan, row, row, hideOtherRows, nil)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -290,8 +286,8 @@ func (b *binder) showChangedRow(c *Change, p *plan.Project, all, row []namedColu
 		kept = append(kept, src.columns...)
 	}
 	p.Columns = append(p.Columns, keepColumns(nil, nil, others).Columns...)
-	rel, shown, err := b.showThroughViews(p, row, kept, filter)
-	return keepColumns(rel, slices.Concat(all, shown), nil), shown, err
+	rel, shown, err := b.showThroughViews(p, row, kept, filter, &c.verdict)
+	return keepColumns(rel, slices.Concat(c.verdict.after(all), shown), nil), shown, err
 }
 
 // conflictOnTable returns an ON CONFLICT clause whose conflict target names the columns of the table t instead of the view's. It
@@ -335,7 +331,11 @@ func (b *binder) conflictOnTable(t *catalog.Table, clause *pgquery.OnConflictCla
 func (b *binder) bindInsertCheck(t *catalog.Table) (q *plan.Query, row *plan.Values, err error) {
 	row = &plan.Values{}
 	columns := b.parameterRow(row, t)
-	rel, _, err := b.showThroughViews(row, columns, columns, checkNewRows)
+	v := new(verdict)
+	rel, _, err := b.showThroughViews(row, columns, columns, checkNewRows, v)
+	if !v.isEmpty() {
+		rel = v.raise(rel)
+	}
 	return newQuery(plan.Query{Rel: rel, Columns: []plan.Output{{ID: columns[0].id, Type: columns[0].typ}}, Last: b.lastID, Procedures: b.procedures}), row, err
 }
 
@@ -343,11 +343,11 @@ func (b *binder) bindInsertCheck(t *catalog.Table) (q *plan.Query, row *plan.Val
 // names. It replaces the sources.
 func (b *binder) showConflictRows(rel plan.Rel, in *scope, r *pgquery.RangeVar) (plan.Rel, error) {
 	existing, excluded := in.sources[0].columns, in.sources[1].columns
-	rel, shown, err := b.showThroughViews(rel, existing, slices.Concat(existing, excluded), keepAllRows)
+	rel, shown, err := b.showThroughViews(rel, existing, slices.Concat(existing, excluded), keepAllRows, nil)
 	if err != nil {
 		return nil, err
 	}
-	if rel, excluded, err = b.showThroughViews(rel, excluded, slices.Concat(existing, shown), keepAllRows); err != nil {
+	if rel, excluded, err = b.showThroughViews(rel, excluded, slices.Concat(existing, shown), keepAllRows, nil); err != nil {
 		return nil, err
 	}
 	in.sources[1].columns = excluded

@@ -16,7 +16,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/tablelock"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
@@ -275,34 +274,20 @@ func (l *Load) copyInto(ctx context.Context, tx *txn.Tx) error {
 	})
 }
 
-// Insert writes and publishes the rows of an INSERT as a bulk load, and returns their number. tx has read them.
-func Insert(ctx context.Context, r *runner.Runner, db *catalogcache.Database, sql string, tx *txn.Tx, t *catalog.Table, changed *rowwriter.ChangedRows) (n int, err error) {
+// A Source passes the rows of an INSERT to the writer of a load.
+type Source func(*Writer) error
+
+// Insert writes and publishes the rows of an INSERT as a bulk load. tx has read them.
+func Insert(ctx context.Context, r *runner.Runner, db *catalogcache.Database, sql string, tx *txn.Tx, t *catalog.Table, rows Source) (err error) {
 	l, err := Begin(ctx, r, db, t, sql)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer func() { err = cmp.Or(err, l.Abandon(ctx)) }() // also after a panic, which ends only the statement
-	if n, err = l.writeAll(changed); err == nil {
-		err = l.Publish(ctx, tx)
+	if err := rows(l.Rows); err != nil {
+		return err
 	}
-	return n, err
-}
-
-// writeAll passes the rows of an INSERT to the load's writer, and returns their number.
-func (l *Load) writeAll(changed *rowwriter.ChangedRows) (n int, err error) {
-	t := l.target
-	l.Rows.statistics.expect(len(changed.Rows))
-	var chunk [][]value.Value
-	err = changed.EachChunk(func(rows [][]value.Value) error {
-		chunk = chunk[:0]
-		for _, row := range rows {
-			chunk = append(chunk, row[:len(t.Columns)])
-		}
-		rowwriter.NumberRows(t, chunk, l.Rows.runner.ReserveRowIDs(len(chunk)))
-		n += len(chunk)
-		return l.Rows.Write(chunk)
-	})
-	return n, err
+	return l.Publish(ctx, tx)
 }
 
 // hasFewRows reports whether a table is within mergeRows and mergeBytes, so that a load can copy its rows and replace

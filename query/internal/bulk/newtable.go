@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -13,8 +12,8 @@ import (
 // because a rollback frees that for the next table. So they reserve another ID, load the rows there, and
 // give the table this ID in their transaction. The load is renewed until that commits, and expires like any other if it does not.
 
-// An Inserter takes over the rows of an INSERT, and returns their number. If it returns 0 and no error, the statement must write them.
-type Inserter func(ctx context.Context, t *catalog.Table, rows *rowwriter.ChangedRows) (int, error)
+// An Inserter loads the rows of an INSERT. If it returns false and no error, the statement must write them.
+type Inserter func(ctx context.Context, t *catalog.Table, rows Source) (isLoaded bool, err error)
 
 // A NewTableLoad is a load that is a part of a transaction: see Pending.KeepNew.
 type NewTableLoad struct {
@@ -24,15 +23,15 @@ type NewTableLoad struct {
 }
 
 // LoadNew writes rows under a table ID from catalog.Schema.ReserveID. It then makes them the rows of t, a table of schema that tx has
-// created or truncated and not written to, and returns their number. tx sees them from then on. The caller must pass the load to
+// created or truncated and not written to. tx sees them from then on. The caller must pass the load to
 // Pending.KeepNew, or call Abandon.
-func LoadNew(ctx context.Context, r *runner.Runner, sql string, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, id uint32, rows *rowwriter.ChangedRows) (_ *NewTableLoad, n int, err error) {
+func LoadNew(ctx context.Context, r *runner.Runner, sql string, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, id uint32, rows Source) (_ *NewTableLoad, err error) {
 	target, err := t.WithID(id)
 	if err == nil {
 		err = r.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return catalog.ExtendLoad(tx, target, tx.At().Time().Add(loadAge)) })
 	}
 	if err != nil {
-		return nil, 0, runner.ErrOfPreparation(ctx, err)
+		return nil, runner.ErrOfPreparation(ctx, err)
 	}
 	l, done := &Load{runner: r, target: target}, false
 	l.start(ctx, sql)
@@ -41,7 +40,7 @@ func LoadNew(ctx context.Context, r *runner.Runner, sql string, tx *txn.Tx, sche
 			_ = l.Abandon(ctx) // the statement has an error already
 		}
 	}()
-	if n, err = l.writeAll(rows); err == nil {
+	if err = rows(l.Rows); err == nil {
 		err = l.Rows.Finish()
 	}
 	if err == nil {
@@ -51,9 +50,9 @@ func LoadNew(ctx context.Context, r *runner.Runner, sql string, tx *txn.Tx, sche
 		err = schema.AttachLoad(tx, target)
 	}
 	if done = err == nil; !done {
-		return nil, 0, err
+		return nil, err
 	}
-	return &NewTableLoad{l, tx, schema}, n, nil
+	return &NewTableLoad{l, tx, schema}, nil
 }
 
 // advanceSnapshot makes a transaction see all that this node has committed. Above READ COMMITTED it fails if one of its reads has changed.

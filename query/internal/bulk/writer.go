@@ -129,6 +129,9 @@ func (w *Writer) concurrently(own, other func() error) (err error) {
 // Fingerprint returns the fingerprint of the rows that are written.
 func (w *Writer) Fingerprint() runner.Fingerprint { return runner.Fingerprint(w.fingerprint.Load()) }
 
+// Expect says that at least that many rows follow.
+func (w *Writer) Expect(rows int) { w.statistics.expect(rows) }
+
 // AddEncoded adds a row in its stored form to the batch that the next Write ends. It checks nothing, and keeps neither argument. values
 // need only have the columns of the primary key and of the indexes, which must not be computed.
 func (w *Writer) AddEncoded(values []value.Value, data []byte) {
@@ -147,8 +150,8 @@ func (w *Writer) addIndexEntries(t *catalog.Table, values []value.Value) {
 	}
 }
 
-// Write checks a batch of rows and queues them and their index entries for writing, which only Finish completes. It does not keep the
-// rows. Their hidden row ids must be set.
+// Write queues a batch of rows and their index entries for writing, which only Finish completes. It does not keep the rows. Their hidden
+// row IDs must be set, and their constraints checked, apart from unique keys.
 func (w *Writer) Write(rows [][]value.Value) error {
 	write := func() error {
 		if w.Visible && len(w.table.Indexes) > 0 {
@@ -168,19 +171,17 @@ func (w *Writer) Write(rows [][]value.Value) error {
 	})
 }
 
-// sortRows checks and encodes rows, and passes their pairs to the sorter as one batch. Very long rows bypass it.
+// sortRows encodes rows, and passes their pairs to the sorter as one batch. Very long rows bypass it.
 func (w *Writer) sortRows(rows [][]value.Value) error {
 	t := w.table
-	full, violation := w.prepareRows(rows)
+	rowwriter.ClearDropped(t, rows)
+	full, err := w.withComputed(rows)
+	if err != nil {
+		return err
+	}
 	computed := t.Computed()
 	var large [][]value.Value
 	for i, values := range rows {
-		if err := rowwriter.CompleteRow(t, values, false, 0); err != nil {
-			return err
-		}
-		if i == len(full) {
-			break
-		}
 		var references rowwriter.LargeValues
 		if len(t.AttachedColumns(values)) > 0 {
 			if w.Visible || len(t.LargeColumns(values)) > 0 { // a block can end between a row and its attachments
@@ -197,9 +198,6 @@ func (w *Writer) sortRows(rows [][]value.Value) error {
 			w.Add(w.key, data)
 		}
 	}
-	if violation != nil {
-		return violation
-	}
 	if len(large) > 0 {
 		if err := w.writeRowsAsync(large); err != nil {
 			return err
@@ -215,20 +213,19 @@ func (w *Writer) addPiece(key string, piece []byte) error {
 	return nil
 }
 
-// prepareRows tests rows against the table's CHECK constraints, and returns them with their computed index values.
-// If one fails, it returns the rows before it. It begins a transaction only if the table needs one.
-func (w *Writer) prepareRows(rows [][]value.Value) (full [][]value.Value, violation error) {
-	if len(w.table.Checks) == 0 && !w.table.Computes() {
+// withComputed returns rows with the values that indexes compute. It begins a transaction only if the table needs one.
+func (w *Writer) withComputed(rows [][]value.Value) (full [][]value.Value, failure error) {
+	if !w.table.Computes() {
 		return rows, nil
 	}
 	err := w.runner.Run(w.work.ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
-		full, violation = rowwriter.PrepareRows(w.work.ctx, tx, w.table, rows)
+		full, failure = rowwriter.WithComputed(w.work.ctx, tx, w.table, rows)
 		return nil
 	})
 	if err != nil || w.work.ctx.Err() != nil {
 		return nil, cmp.Or(w.work.failure(), err)
 	}
-	return full, violation
+	return full, failure
 }
 
 // writeRowsAsync starts a transaction that writes copies of rows one by one, with their index entries and the pieces of
@@ -237,7 +234,7 @@ func (w *Writer) writeRowsAsync(rows [][]value.Value) error {
 	rows = rowwriter.RowsWithCapacity(w.table, rows, 0)
 	return w.work.start(func(ctx context.Context) error {
 		return w.run(ctx, func(tx *txn.Tx, t *catalog.Table) (int, error) {
-			return len(rows), w.rows.PutRows(ctx, tx, t, rows, false, 0, nil)
+			return len(rows), w.rows.PutRows(ctx, tx, t, rows)
 		})
 	})
 }
@@ -316,7 +313,7 @@ func (w *Writer) putPairs(ctx context.Context, tx *txn.Tx, t *catalog.Table, pai
 				return err
 			}
 		}
-		return w.rows.PutRows(ctx, tx, t, rows, false, 0, nil)
+		return w.rows.PutRows(ctx, tx, t, rows)
 	}
 	keys := make([]string, 0, len(pairs))
 	for i := range pairs {

@@ -12,6 +12,9 @@
 //   - An index, a constraint or a primary key on a table with rows is built online, in steps that each commit (index.go,
 //     index_concurrently.go, table_validate.go, table_addprimarykey.go).
 //
+// ALTER TABLE is in table_alter.go. It fills a new column there: a constant is stored once in the catalog (setMissingValue), and any
+// other value by a copy of the table (rewriteTable).
+//
 // A function whose name ends in In works in a transaction that its caller provides, and may be called again after a conflict. The other
 // files are named after their kind of object. permission.go checks the privilege that each statement needs, locks.go locks its tables, and
 // format.go refuses what nodes of an older release could not read.

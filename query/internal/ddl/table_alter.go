@@ -309,7 +309,10 @@ func (ch *Change) rewriteTable(ctx context.Context, tx *txn.Tx, schema *catalog.
 				}
 			}
 		}
-		return rowwriter.New(ch.Runner).PutRows(ctx, tx, unconstrained, rows, a.NewKey, ch.Runner.ReserveRowIDs(len(rows)), nil)
+		if a.NewKey {
+			rowwriter.NumberRows(target, rows, ch.Runner.ReserveRowIDs(len(rows)))
+		}
+		return rowwriter.New(ch.Runner).PutRows(ctx, tx, unconstrained, rows)
 	})
 	if err != nil {
 		return nil, sqlerror.AsDuplicateRows(err)

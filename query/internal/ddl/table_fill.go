@@ -70,26 +70,26 @@ func (ch *Change) reserveLoadID(ctx context.Context) (id uint32, err error) {
 }
 
 // insert is a bulk.Inserter. It declines if functions of the query have changed the table or written to it.
-func (f *tableFill) insert(ctx context.Context, planned *catalog.Table, rows *rowwriter.ChangedRows) (n int, err error) {
+func (f *tableFill) insert(ctx context.Context, planned *catalog.Table, rows bulk.Source) (isLoaded bool, err error) {
 	ch, tx, mayLoad := f.ch, f.ch.Host.Tx(), f.mayLoad
 	if f.mayLoad = false; !mayLoad || !bulk.IsLoadable(ch.Runner, planned) {
-		return 0, nil
+		return false, nil
 	}
 	schema, err := ch.Host.SchemaFor(ctx, tx)
 	if err != nil {
-		return 0, err
+		return false, err
 	}
 	t := schema.Table(planned.QualifiedName())
 	if t == nil || t.ID != planned.ID || !catalog.SameDefinition(t, planned) || rowwriter.WroteRows(tx, t) {
-		return 0, nil
+		return false, nil
 	}
 	if f.id == 0 {
 		ids, err := ch.DB.ReserveIDs(ctx, 1)
 		if err != nil {
-			return 0, err
+			return false, err
 		}
 		f.id = ids.ID
 	}
-	f.load, n, err = bulk.LoadNew(ctx, ch.Runner, ch.sql, tx, schema, t, f.id, rows)
-	return n, err
+	f.load, err = bulk.LoadNew(ctx, ch.Runner, ch.sql, tx, schema, t, f.id, rows)
+	return err == nil, err
 }

@@ -1,7 +1,3 @@
-// The builds that compare the shortcuts need not compile the protocol.
-
-//go:build !seeded && !shortcuts
-
 package differential_test
 
 import (

@@ -43,6 +43,18 @@ func TestAnswersDoNotDependOnShortcuts(t *testing.T) {
 	require.Empty(t, c.unreached())
 }
 
+func TestErrorOrderDoesNotDependOnShortcuts(t *testing.T) {
+	for name, setting := range map[string]shortcuts.Setting{"off": {Off: true}, "limits of 2": {Limit: 2}} {
+		t.Run(name, func(t *testing.T) {
+			for id := range shortcuts.All {
+				id.Set(setting)
+				t.Cleanup(func() { id.Set(shortcuts.Setting{}) })
+			}
+			requireRecordedErrorOrder(t, errorOrder(t, addressOfPhantomDB(t)))
+		})
+	}
+}
+
 // EXPLAIN (VERIFY) checks the path that its statement takes without it.
 func TestExplainVerifyTakesShortcuts(t *testing.T) {
 	for _, options := range []string{"verify", "analyze, verify"} {

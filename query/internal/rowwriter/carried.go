@@ -67,7 +67,7 @@ func isReadByWriter(schema *catalog.Schema, c *binder.Change, column int) bool {
 // MarkReferences gives the kind value.Reference to the carried values of a change's rows that may be references. Vectors and fragments have
 // only the kinds of columns, so the writer does this before it computes anything from the rows.
 func MarkReferences(c *binder.Change, rows [][]value.Value) {
-	if c.Rows == nil { // COPY and the actions of MERGE have no plan of their own
+	if c.Rows == nil { // the actions of MERGE have no plan of their own
 		return
 	}
 	for _, i := range plan.AllowedReferences(c.Rows) {
@@ -159,8 +159,9 @@ func WithCarriedColumns(c *binder.Change, rows [][]value.Value, read largeReader
 }
 
 // describeCarried completes the detail of an error about a new row that keeps some large values of the old one.
-func describeCarried(ctx context.Context, tx *txn.Tx, t *catalog.Table, values []value.Value, kept LargeValues, failure error) error {
-	if _, detail := sqlerror.RowDetailOf(failure); detail != nil && detail.Cells != nil && len(kept) > 0 {
+func describeCarried(ctx context.Context, tx *txn.Tx, t *catalog.Table, values []value.Value, failure error) error {
+	isCarried := func(v value.Value) bool { return v.Kind() == value.Reference }
+	if _, detail := sqlerror.RowDetailOf(failure); detail != nil && detail.Cells != nil && slices.ContainsFunc(values, isCarried) {
 		detail.Cells = sqlerror.FailingRow(t, withCarriedValues(t, values, readerOf(ctx, tx))).Cells
 	}
 	return failure

@@ -95,18 +95,42 @@ func (c *Checks) FirstViolation(ctx context.Context, tx *txn.Tx, rows [][]value.
 	return row, &c.bound.List[i], nil
 }
 
-// enforceChecks tests new rows of a table against its CHECK constraints. It returns how many leading rows satisfy them,
-// and the error of the next row.
-func enforceChecks(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]value.Value) (valid int, err error) {
-	if len(t.Checks) == 0 {
-		return len(rows), nil
+// CheckConstraints tests new rows against NOT NULL, and then against the CHECK constraints of their table. The values of a row begin at the
+// column first. It returns how many leading rows satisfy both, and the error of the next row.
+func CheckConstraints(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]value.Value, first int) (valid int, err error) {
+	valid, err = checkNotNull(t, rows, first)
+	if len(t.Checks) > 0 && valid > 0 {
+		next := make([][]value.Value, valid)
+		for i := range next {
+			next[i] = rows[i][first:]
+		}
+		passed, check, failure := checksOf(t, plexec.WritingSessionOf(ctx).TextStyle()).FirstViolation(ctx, tx, next)
+		if check != nil {
+			failure = sqlstate.Wrap(sqlstate.CheckViolation, sqlerror.FailingRow(t, next[passed]), "new row for relation %q violates check constraint %q", t.Name, check.Name).
+				On(t.QualifiedName(), "", check.Name)
+		}
+		if failure != nil {
+			valid, err = passed, failure
+		}
 	}
-	valid, check, err := checksOf(t, plexec.WritingSessionOf(ctx).TextStyle()).FirstViolation(ctx, tx, rows)
-	if check != nil {
-		err = sqlstate.Wrap(sqlstate.CheckViolation, sqlerror.FailingRow(t, rows[valid]), "new row for relation %q violates check constraint %q", t.Name, check.Name).
-			On(t.QualifiedName(), "", check.Name)
+	if err != nil {
+		err = describeCarried(ctx, tx, t, rows[valid][first:][:len(t.Columns)], err)
 	}
 	return valid, err
+}
+
+// checkNotNull is CheckConstraints for NOT NULL. A new row gets its hidden ID later.
+func checkNotNull(t *catalog.Table, rows [][]value.Value, first int) (valid int, err error) {
+	for n, row := range rows {
+		values := row[first:]
+		for i := range t.Columns {
+			if c := &t.Columns[i]; c.NotNull && values[i].IsNull() && !c.Hidden && !c.Dropped() {
+				return n, sqlstate.Wrap(sqlstate.NotNullViolation, sqlerror.FailingRow(t, values), "null value in column %q of relation %q violates not-null constraint", c.Name, t.Name).
+					On(t.QualifiedName(), c.Name, "")
+			}
+		}
+	}
+	return len(rows), nil
 }
 
 // WithoutConstraints returns a table without its CHECK constraints and foreign keys. It serves to rewrite existing

@@ -37,17 +37,6 @@ func compileIndexes(t *catalog.Table) *compiledIndexes {
 	return c
 }
 
-// PrepareRows tests new rows with the constraints of their table, and returns them as WithComputed does. If one fails, it returns
-// the rows before it, and the error.
-func PrepareRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]value.Value) ([][]value.Value, error) {
-	valid, violation := enforceChecks(ctx, tx, t, rows)
-	full, err := WithComputed(ctx, tx, t, rows[:valid])
-	if err != nil {
-		return full, err
-	}
-	return full, violation
-}
-
 // WithComputed returns new rows of a table with the computed columns of its indexes, for t.Computed(). If that fails for a
 // row, it returns the rows before it, and the error.
 func WithComputed(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]value.Value) ([][]value.Value, error) {

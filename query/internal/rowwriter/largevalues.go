@@ -101,8 +101,8 @@ func hasLarge(t *catalog.Table, values []value.Value) bool {
 	return len(t.AttachedColumns(values)) > 0 || slices.ContainsFunc(values, looksCarried)
 }
 
-// releaseLargeValues is ReleaseStoredValues for rows that the transaction has read. It sets kept for each row.
-func releaseLargeValues(ctx context.Context, tx *txn.Tx, t *catalog.Table, old, next [][]value.Value, kept []LargeValues) error {
+// releaseLargeValues is ReleaseStoredValues for rows that the transaction has read. It returns what each row keeps, or nil if none has large values.
+func releaseLargeValues(ctx context.Context, tx *txn.Tx, t *catalog.Table, old, next [][]value.Value) ([]LargeValues, error) {
 	var keys []string
 	var rows []int
 	for i, values := range old {
@@ -111,8 +111,9 @@ func releaseLargeValues(ctx context.Context, tx *txn.Tx, t *catalog.Table, old, 
 		}
 	}
 	if len(keys) == 0 {
-		return nil
+		return nil, nil
 	}
+	kept := make([]LargeValues, len(old))
 	stored, err := tx.GetAgain(ctx, keys)
 	for n, i := range rows {
 		if err == nil {
@@ -122,7 +123,7 @@ func releaseLargeValues(ctx context.Context, tx *txn.Tx, t *catalog.Table, old, 
 			kept[i], err = ReleaseStoredValues(tx, t, stored[n], old[i], next[i])
 		}
 	}
-	return err
+	return kept, err
 }
 
 // References returns the references of a stored row to its large values, by column.

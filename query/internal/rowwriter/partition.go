@@ -2,7 +2,6 @@ package rowwriter
 
 import (
 	"context"
-	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
@@ -59,9 +58,6 @@ func CheckBounds(ctx context.Context, schema *catalog.Schema, t *catalog.Table, 
 		return nil
 	}
 	if ok, err := inheritance.IsInBounds(schema, t, PartitionKeys(ctx, t, row)); ok || err != nil {
-		return err
-	}
-	if err := CompleteRow(t, slices.Clone(row), true, 0); err != nil { // PostgreSQL tests NOT NULL first
 		return err
 	}
 	return sqlstate.Wrap(sqlstate.CheckViolation, sqlerror.FailingRow(t, row), "new row for relation %q violates partition constraint", t.Name).On(t.QualifiedName(), "", "")

@@ -109,7 +109,7 @@ func (w Writer) CopyTable(ctx context.Context, reader, tx *txn.Tx, from, to *cat
 				return err
 			}
 		}
-		if err := w.PutRows(ctx, tx, to, list, false, 0, nil); err != nil {
+		if err := w.PutRows(ctx, tx, to, list); err != nil {
 			return err
 		}
 	}

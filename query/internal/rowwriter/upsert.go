@@ -74,13 +74,12 @@ func (d *WriteBuffer) Flush(ctx context.Context) error {
 	return nil
 }
 
-// PrepareUpdatedRow checks the row that DO UPDATE has computed, and locks the keys that differ from those of old.
+// PrepareUpdatedRow locks the keys of the row that DO UPDATE has computed, as far as they differ from those of old.
 // It returns the row with the computed columns of its indexes.
 func (d *WriteBuffer) PrepareUpdatedRow(ctx context.Context, t *catalog.Table, old, row []value.Value) ([]value.Value, error) {
-	if err := CompleteRow(t, row, false, 0); err != nil {
-		return nil, err
-	}
-	updated, err := PrepareRows(ctx, d.Tx, t, [][]value.Value{row})
+	rows := [][]value.Value{row}
+	ClearDropped(t, rows)
+	updated, err := WithComputed(ctx, d.Tx, t, rows)
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package rowwriter
 
 import (
 	"context"
-	"math/rand/v2"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -78,14 +77,11 @@ func (d *WriteBuffer) BeginUpsertLocks(ctx context.Context, t *catalog.Table, ar
 	return l, nil
 }
 
-// proposedRows returns the unique keys of rows, up to the first one that is incomplete: the statement fails there.
+// proposedRows returns the unique keys of rows.
 func proposedRows(t *catalog.Table, arbiters []int, rows [][]value.Value) []proposedRow {
 	list, computed := make([]proposedRow, 0, len(rows)), t.Computed()
 	for _, row := range rows {
 		values := row[:len(computed.Columns)]
-		if CompleteRow(t, values, true, rand.Int64()) != nil {
-			break
-		}
 		var r proposedRow
 		for i, e := range computed.EntriesWith(values, nil) {
 			switch {

@@ -9,60 +9,47 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/runner"
 	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// ApplyChange writes the rows of an INSERT, UPDATE or DELETE with their index entries, and passes them to written.
-func (w Writer) ApplyChange(ctx context.Context, tx *txn.Tx, c *binder.Change, rows *ChangedRows, written writtenFunc) error {
-	if rows.More == nil && len(rows.Rows) == 1 && !c.Table.Computes() {
-		MarkReferences(c, rows.Rows)
-		if err := w.changeRow(ctx, tx, c, rows.Rows[0]); err != nil {
-			return err
-		}
-		return written(c, rows.Rows)
+// A Store writes the rows of one change in a transaction, with their index entries. Of the constraints it enforces only the unique keys.
+type Store struct {
+	w      Writer
+	tx     *txn.Tx
+	change *binder.Change
+	// kept is nil unless the old rows are deleted already. It has the large values that the new ones keep, by the number of the row.
+	kept      map[int]LargeValues
+	stored    int
+	hasRowIDs bool // also the new rows
+}
+
+// OpenStore returns the store for rows, which the caller then passes to Put in their order, without repeats. If several rows change their
+// keys, it deletes all old versions first, so that rows can swap keys.
+func (w Writer) OpenStore(ctx context.Context, tx *txn.Tx, c *binder.Change, rows *ChangedRows) (Store, error) {
+	s := Store{w: w, tx: tx, change: c}
+	if rows.More == nil && len(rows.Rows) <= 1 {
+		return s, nil
 	}
 	if rows.More == nil {
 		if err := tx.CheckWriteLimit(countWrites(c, rows.Rows)); err != nil { // fails early, before the rows are read again
-			return err
+			return s, err
 		}
 	}
-	if !c.Old {
-		return rows.EachChunk(func(chunk [][]value.Value) error { return w.insertRows(ctx, tx, c, chunk, written) })
+	if !c.Old || !c.New || c.KeepsKeys {
+		return s, nil
 	}
-	if !c.New || c.KeepsKeys {
-		return rows.EachDistinctChunk(c, func(chunk [][]value.Value) error {
-			MarkReferences(c, chunk)
-			kept, err := w.deleteOldRows(ctx, tx, c, chunk, true)
-			if err != nil {
-				return err
-			}
-			return w.putNewRows(ctx, tx, c, chunk, kept, written)
-		})
-	}
-	// All deletions come before all writes, so that rows can swap keys.
-	kept, n := map[int]LargeValues{}, 0 // by number of the row: most have no large values
-	if err := rows.EachDistinctChunk(c, func(chunk [][]value.Value) error {
-		list, err := w.deleteOldRows(ctx, tx, c, chunk, len(kept) < maxKeepingRows)
-		for _, large := range list {
-			n++
+	kept, n := map[int]LargeValues{}, 0
+	s.kept = kept
+	return s, rows.EachDistinctChunk(c, func(chunk [][]value.Value) error {
+		list, err := deleteChangedKeys(ctx, tx, c, chunk, len(kept) < maxKeepingRows)
+		for i, large := range list {
 			if len(large) > 0 {
-				kept[n] = large
+				kept[n+i] = large
 			}
 		}
+		n += len(chunk)
 		return err
-	}); err != nil {
-		return err
-	}
-	n = 0
-	return rows.EachDistinctChunk(c, func(chunk [][]value.Value) error {
-		list := make([]LargeValues, len(chunk))
-		for i := range list {
-			n++
-			list[i] = kept[n]
-		}
-		return w.putNewRows(ctx, tx, c, chunk, list, written)
 	})
 }
 
@@ -73,49 +60,80 @@ const maxKeepingRows = 4096
 // fewEntries is how many key-value pairs of a row need no allocation.
 const fewEntries = 6
 
-// changeRow is ApplyChange for one row of a table whose indexes compute nothing. It takes the same steps without the lists that
-// many rows need.
-func (w Writer) changeRow(ctx context.Context, tx *txn.Tx, c *binder.Change, changed []value.Value) (err error) {
-	t, n := c.Table, len(c.Table.Columns)
-	var old replacedRow
-	var next []value.Value
-	if c.Old {
-		old.values, changed = changed[:n:n], changed[n:]
+// Put writes rows of the change. After an error it returns the number of rows before the one that has caused it. It looks up the unique
+// keys of all rows at once, so callers pass about RowsPerWrite rows.
+func (s *Store) Put(ctx context.Context, rows [][]value.Value) (stored int, err error) {
+	c, t, tx := s.change, s.change.Table, s.tx
+	MarkReferences(c, rows)
+	var oneOld, oneNew [1][]value.Value // a single row needs no allocation
+	old, next := appendVersions(oneOld[:0], oneNew[:0], c, rows)
+
+	// 1. Complete the stored form: row IDs, dropped columns, and the values that indexes compute. An index that fails for a row ends
+	// the list there, since an earlier row may yet have a duplicate key.
+	if !c.Old && !s.hasRowIDs {
+		s.w.NumberClientRows(ctx, t, next)
 	}
-	if c.New {
-		next = changed[:n:n]
-	}
-	if c.Old {
-		var kept [1]LargeValues
-		if err := releaseLargeValues(ctx, tx, t, [][]value.Value{old.values}, [][]value.Value{next}, kept[:]); err != nil {
-			return err
+	ClearDropped(t, next)
+	before, after := old, next
+	var failure error
+	if t.Computes() {
+		if before, err = WithComputedOrNone(ctx, tx, t, slices.Clone(old)); err != nil {
+			return 0, err
 		}
-		old.large = kept[0]
-		if err = deleteOldRow(ctx, tx, t, old.values, next); err != nil || !c.New {
-			return err
+		if c.New {
+			after, failure = WithComputed(ctx, tx, t, slices.Clone(next))
 		}
 	}
-	var violation error
-	if len(t.Checks) > 0 {
-		_, violation = enforceChecks(ctx, tx, t, [][]value.Value{next})
+	n := len(after)
+
+	// 2. Delete the keys and the large values that only the old versions have.
+	var kept []LargeValues
+	if c.Old && s.kept == nil {
+		if kept, err = deleteOldRows(ctx, tx, t, old[:n], next[:n], before, after); err != nil {
+			return 0, err
+		}
 	}
-	if err := cmp.Or(CompleteRow(t, next, !c.Old, w.NewRowIDs(ctx, c, 1)), violation); err != nil {
-		return describeCarried(ctx, tx, t, next, old.large, err)
+	if !c.New {
+		return n, nil
 	}
+
+	// 3. Encode the rows and their index entries.
 	var few [fewEntries]catalog.Entry
-	list, err := w.appendEntries(few[:0], tx, t, next, old.large)
+	var oneEnd [1]int
+	computed, entries, ends := t.Computed(), slices.Grow(few[:0], n*(1+len(t.Indexes))), slices.Grow(oneEnd[:0], n)
+	for i, values := range after {
+		large := s.kept[s.stored+i]
+		if kept != nil {
+			large = kept[i]
+		}
+		first := len(entries)
+		if entries, err = s.w.appendEntries(entries, tx, computed, values, large); err == nil && i+1 < n {
+			err = tx.Stream(ctx) // sends pieces of large values before the next row adds more
+		}
+		if err != nil {
+			return 0, err
+		}
+		entries = entries[:first+len(changedEntries(computed, entries[first:], before[i], values))]
+		ends = append(ends, len(entries))
+	}
+	s.stored += n
+
+	// 4. Find out which unique keys are free, and write.
+	target, err := checkNewKeys(ctx, tx, t, appendUniqueKeys(nil, entries))
 	if err != nil {
-		return err
+		return 0, err
 	}
-	list = changedEntries(t, list, old.values, next)
-	target, err := checkNewKeys(ctx, tx, t, appendUniqueKeys(nil, list))
-	if err == nil {
-		err = putEntries(ctx, target, t, list, next, old.values)
+	first := 0
+	for i, end := range ends {
+		if err = putEntries(ctx, target, computed, entries[first:end], after[i], before[i]); err == nil {
+			err = tx.Stream(ctx)
+		}
+		if err != nil {
+			return i, err
+		}
+		first = end
 	}
-	if err != nil {
-		return err
-	}
-	return tx.Stream(ctx)
+	return n, failure
 }
 
 // appendUniqueKeys appends the keys of the entries that no other row may have.
@@ -128,89 +146,53 @@ func appendUniqueKeys(keys []string, list []catalog.Entry) []string {
 	return keys
 }
 
-// deleteOldRows deletes the old versions of changed rows and their index entries, except for the keys that the new versions
-// have too. For each row it returns the large values that the new version keeps, which are none without mayKeep.
-func (w Writer) deleteOldRows(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [][]value.Value, mayKeep bool) ([]LargeValues, error) {
-	t, kept := c.Table, make([]LargeValues, len(rows))
-	old, next := SplitVersions(c, rows)
-	before, err := WithComputedOrNone(ctx, tx, t, old)
+// deleteChangedKeys is deleteOldRows for rows of an UPDATE whose new versions are not checked yet. Without mayKeep these keep no large values.
+func deleteChangedKeys(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [][]value.Value, mayKeep bool) ([]LargeValues, error) {
+	old, next := appendVersions(nil, nil, c, rows)
+	before, err := WithComputedOrNone(ctx, tx, c.Table, old)
 	if err != nil {
 		return nil, err
 	}
-	after, err := WithComputedOrNone(ctx, tx, t, next)
+	after, err := WithComputedOrNone(ctx, tx, c.Table, next)
 	if err != nil {
 		return nil, err
 	}
 	if !mayKeep {
 		next = make([][]value.Value, len(rows))
 	}
-	if err := releaseLargeValues(ctx, tx, t, old, next, kept); err != nil {
-		return nil, err
-	}
-	for i := range rows {
-		if err = deleteOldRow(ctx, tx, t, before[i], after[i]); err != nil {
-			return nil, err
+	return deleteOldRows(ctx, tx, c.Table, old, next, before, after)
+}
+
+// deleteOldRows deletes the old versions of rows and their index entries, except for the keys that the next versions have too. before and
+// after are the same with the values that indexes compute. It returns the large values that each row keeps, or nil if no row has any.
+func deleteOldRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, old, next, before, after [][]value.Value) ([]LargeValues, error) {
+	kept, err := releaseLargeValues(ctx, tx, t, old, next)
+	for i := 0; err == nil && i < len(old); i++ {
+		if err = removeRow(ctx, tx, t.Computed(), before[i], after[i]); err == nil {
+			err = deleteTokens(tx, t.Computed(), before[i], after[i])
+		}
+		if err == nil {
+			err = tx.Stream(ctx)
 		}
 	}
-	return kept, nil
+	return kept, err
 }
 
-// deleteOldRow deletes the keys of one row, apart from its large values. Its versions include the values that indexes compute; next is nil
-// if it is deleted.
-func deleteOldRow(ctx context.Context, tx *txn.Tx, t *catalog.Table, old, next []value.Value) (err error) {
-	if err = removeRow(ctx, tx, t.Computed(), old, next); err == nil {
-		err = deleteTokens(tx, t.Computed(), old, next)
-	}
-	if err != nil {
-		return err
-	}
-	return tx.Stream(ctx)
-}
-
-// SplitVersions returns the old and the new versions of changed rows. Those that do not exist are nil.
-func SplitVersions(c *binder.Change, rows [][]value.Value) (before, after [][]value.Value) {
+// appendVersions appends the old and the new versions of changed rows to two lists. Those that do not exist are nil.
+func appendVersions(before, after [][]value.Value, c *binder.Change, rows [][]value.Value) (_, _ [][]value.Value) {
 	n := len(c.Table.Columns)
-	before, after = make([][]value.Value, len(rows)), make([][]value.Value, len(rows))
-	for i, row := range rows {
+	before, after = slices.Grow(before, len(rows)), slices.Grow(after, len(rows))
+	for _, row := range rows {
+		var old, next []value.Value
 		if c.Old {
-			before[i], row = row[:n:n], row[n:]
+			old, row = row[:n:n], row[n:]
 		}
 		if c.New {
-			after[i] = row[:n:n]
+			next = row[:n:n]
 		}
+		before, after = append(before, old), append(after, next)
 	}
 	return before, after
-}
-
-// insertRows writes new rows, and passes them to written.
-func (w Writer) insertRows(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [][]value.Value, written writtenFunc) error {
-	next := rows
-	if c.Returned > 0 {
-		_, next = SplitVersions(c, rows)
-	}
-	if err := w.PutRows(ctx, tx, c.Table, next, true, w.NewRowIDs(ctx, c, len(next)), nil); err != nil {
-		return err
-	}
-	return written(c, rows)
-}
-
-// putNewRows writes the new versions of changed rows, if they have any, and passes the rows to written.
-func (w Writer) putNewRows(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [][]value.Value, kept []LargeValues, written writtenFunc) error {
-	if c.New {
-		before, next := SplitVersions(c, rows)
-		oldRow := func(i int) replacedRow { return replacedRow{before[i], kept[i]} }
-		if err := w.PutRows(ctx, tx, c.Table, next, false, 0, oldRow); err != nil {
-			return err
-		}
-	}
-	return written(c, rows)
-}
-
-// A replacedRow is the row that an UPDATE replaces. values is nil if the row is new. large holds, by column, the large values that the
-// new version keeps.
-type replacedRow struct {
-	values []value.Value
-	large  LargeValues
 }
 
 // changedEntries filters list, the key-value pairs of the row values, in place. It keeps the row itself, and the
@@ -264,38 +246,32 @@ func countWrites(c *binder.Change, rows [][]value.Value) (total int) {
 	return total
 }
 
-// CompleteRow sets dropped columns to null and, if the row is fresh (inserted), its hidden row id to id. It returns
-// an error for a null in a NOT NULL column.
-func CompleteRow(t *catalog.Table, values []value.Value, fresh bool, id int64) error {
+// ClearDropped sets the dropped columns of new rows to null. It skips nil rows.
+func ClearDropped(t *catalog.Table, rows [][]value.Value) {
 	for i := range t.Columns {
-		c := &t.Columns[i]
-		if c.Dropped() {
-			values[i] = value.Value{}
-			continue
-		}
-		if c.Hidden && fresh {
-			values[i] = value.NewInt(value.Int8, id) // a duplicate is refused like any other
-		}
-		if c.NotNull && values[i].IsNull() {
-			return sqlstate.Wrap(sqlstate.NotNullViolation, sqlerror.FailingRow(t, values), "null value in column %q of relation %q violates not-null constraint", c.Name, t.Name).
-				On(t.QualifiedName(), c.Name, "")
+		for n := 0; t.Columns[i].Dropped() && n < len(rows); n++ {
+			if rows[n] != nil {
+				rows[n][i] = value.Value{}
+			}
 		}
 	}
-	return nil
 }
 
-// NewRowIDs returns the first of n hidden row ids for the rows of a change, or 0 if they need none.
-func (w Writer) NewRowIDs(ctx context.Context, c *binder.Change, n int) int64 {
-	if c.Old || !slices.ContainsFunc(c.Table.Columns, func(c catalog.Column) bool { return c.Hidden && !c.Dropped() }) {
-		return 0
+// NumberClientRows is NumberRows with the IDs of the statement's client.
+func (w Writer) NumberClientRows(ctx context.Context, t *catalog.Table, rows [][]value.Value) {
+	for i := range t.Columns {
+		if c := &t.Columns[i]; c.Hidden && !c.Dropped() && len(rows) > 0 {
+			NumberRows(t, rows, w.runner.ClientRowIDs(ctx, len(rows)))
+			return
+		}
 	}
-	return w.runner.ClientRowIDs(ctx, n)
 }
 
-// NumberRows sets the hidden row ids of new rows in a table without a primary key, consecutively from id on.
+// NumberRows sets the hidden row IDs of new rows in a table without a primary key. They are consecutive from id on, so that they form a
+// dense key range, which shards write faster. A duplicate is refused like any other.
 func NumberRows(t *catalog.Table, rows [][]value.Value, id int64) {
-	for i, c := range t.Columns {
-		if c.Hidden {
+	for i := range t.Columns {
+		if c := &t.Columns[i]; c.Hidden && !c.Dropped() {
 			for n, values := range rows {
 				values[i] = value.NewInt(value.Int8, id+int64(n))
 			}
@@ -306,83 +282,12 @@ func NumberRows(t *catalog.Table, rows [][]value.Value, id int64) {
 // RowsPerWrite is how many rows are written at a time.
 const RowsPerWrite = 4_000
 
-// PutRows completes rows, checks their constraints and writes them. It checks the unique keys of all rows at once, so callers pass
-// about RowsPerWrite rows. oldRow returns the row that a row replaces; it is nil if all rows are new. With fresh, the rows of a table
-// without a primary key get consecutive IDs from id on, so that they form a dense key range, which shards write faster.
-func (w Writer) PutRows(
-	ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]value.Value, fresh bool, id int64, oldRow func(i int) replacedRow,
-) error {
-	full, violation := PrepareRows(ctx, tx, t, rows)
-	before, err := replacedRows(ctx, tx, t, len(rows), oldRow)
-	if err != nil {
-		return err
-	}
-	var bad error // the error of the first incomplete row; errors of the rows before it win
-	var unique []string
-	computed := t.Computed()
-	entries := make([][]catalog.Entry, 0, len(rows))
-	for i, values := range rows {
-		if bad = CompleteRow(t, values, fresh, id+int64(i)); bad == nil && i == len(full) {
-			bad = violation
-		}
-		if bad != nil {
-			bad = describeCarried(ctx, tx, t, values, before[i].large, bad)
-			break
-		}
-		if computed != t {
-			copy(full[i], values[:len(t.Columns)]) // completed now
-		}
-		list, err := w.appendEntries(nil, tx, computed, full[i], before[i].large)
-		if err == nil {
-			err = tx.Stream(ctx) // sends pieces of large values early
-		}
-		if err != nil {
-			return err
-		}
-		list = changedEntries(computed, list, before[i].values, full[i])
-		unique, entries = appendUniqueKeys(unique, list), append(entries, list)
-	}
-	target, err := checkNewKeys(ctx, tx, t, unique)
-	if err != nil {
-		return err
-	}
-	for i, list := range entries {
-		err := putEntries(ctx, target, computed, list, full[i], before[i].values)
-		if err == nil {
-			err = tx.Stream(ctx)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return bad
-}
-
-// replacedRows returns the old versions of n updated rows, with the values that indexes compute from them. oldRow returns the old
-// version of a row; nil: the rows are new.
-func replacedRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, n int, oldRow func(i int) replacedRow) ([]replacedRow, error) {
-	list := make([]replacedRow, n)
-	if oldRow == nil {
-		return list, nil
-	}
-	for i := range list {
-		list[i] = oldRow(i)
-	}
-	if !t.Computes() {
-		return list, nil
-	}
-	values := make([][]value.Value, n)
-	for i := range list {
-		values[i] = list[i].values
-	}
-	values, err := WithComputedOrNone(ctx, tx, t, values)
-	if err != nil {
-		return nil, err
-	}
-	for i := range list {
-		list[i].values = values[i]
-	}
-	return list, nil
+// PutRows checks the constraints of rows that DDL or a load brings into a table, and writes them. They keep their row IDs.
+func (w Writer) PutRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows [][]value.Value) error {
+	s := Store{w: w, tx: tx, change: &binder.Change{Table: t, New: true}, hasRowIDs: true}
+	valid, violation := CheckConstraints(ctx, tx, t, rows, 0)
+	_, err := s.Put(ctx, rows[:valid])
+	return cmp.Or(err, violation)
 }
 
 // PutRow writes a row with its index entries. old is nil, or the version that it replaces; entries that both have stay
@@ -459,9 +364,6 @@ type Writer struct{ runner *runner.Runner }
 
 // New returns the writer of a node.
 func New(r *runner.Runner) Writer { return Writer{r} }
-
-// A writtenFunc receives the rows of a change, in chunks, when they are written.
-type writtenFunc = func(c *binder.Change, rows [][]value.Value) error
 
 // HasRow reports whether the transaction sees a row with exactly these values at a key.
 func HasRow(ctx context.Context, tx *txn.Tx, t *catalog.Table, key string, values []value.Value) (bool, error) {

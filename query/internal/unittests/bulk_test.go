@@ -50,7 +50,7 @@ func (f loadFixture) load(t *testing.T, keys ...int64) *bulk.Load {
 func (f loadFixture) insert(t *testing.T, keys ...int64) {
 	t.Helper()
 	f.Commit(t, func(tx *txn.Tx) error {
-		return rowwriter.New(f.Runner).PutRows(t.Context(), tx, f.table, rowsOf(keys), true, 0, nil)
+		return rowwriter.New(f.Runner).PutRows(t.Context(), tx, f.table, rowsOf(keys))
 	})
 }
 

@@ -44,7 +44,14 @@ func (f writerFixture) apply(t *testing.T, before, after rows) error {
 			}
 		}
 		list := rowwriter.NewChangedRows(t.Context(), f.Runner, changed)
-		return rowwriter.New(f.Runner).ApplyChange(t.Context(), tx, change, list, func(*binder.Change, rows) error { return nil })
+		store, err := rowwriter.New(f.Runner).OpenStore(t.Context(), tx, change, list)
+		if err != nil {
+			return err
+		}
+		return list.EachDistinctChunk(change, func(chunk rows) error {
+			_, err := store.Put(t.Context(), chunk)
+			return err
+		})
 	})
 }
 
@@ -172,7 +179,9 @@ func TestErrorIsThatOfFirstBadRow(t *testing.T) {
 		}
 		for code, first := range bad {
 			for _, second := range bad {
-				err := f.apply(t, nil, rows{{integer(1), integer(5)}, first, second})
+				err := f.Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
+					return rowwriter.New(f.Runner).PutRows(t.Context(), tx, f.table, rows{{integer(1), integer(5)}, first, second})
+				})
 				require.Equal(t, code, sqlstate.Of(err), "%v before %v", first, second)
 			}
 		}
