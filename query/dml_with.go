@@ -58,7 +58,7 @@ func (st *statement) runWithCTEChanges(ctx context.Context, p *compiled) (*Resul
 		return nil, err
 	}
 	*clause = w.only(read)
-	r, err := st.planAndRun(ctx, c.tx, c.began)
+	r, err := st.planAndRun(ctx, c.tx, nil, c.began)
 	for i := len(w.with.Ctes) - 1; err == nil && i >= 0; i-- {
 		if c.queueStatementTriggers(); w.isWaiting(i) {
 			err = w.runParts(ctx, append(w.readBy(w.query(i), i), i))

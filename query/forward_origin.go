@@ -54,20 +54,12 @@ func (s *Session) mayLeave(changes bool) bool {
 		s.temporary.token == 0 && s.cursors.IsEmpty() && !s.locks.HoldsAny() && len(s.mailbox.Channels()) == 0 && shortcut.Forwarding.On()
 }
 
-// runUnderProbe is run for a client's statement, which may run at another node.
-func (st *statement) runUnderProbe(ctx context.Context, began time.Time) (*Result, error) {
-	s := st.session
-	if _, takesAll := st.to.(toCaller); !takesAll || !s.startsWork() {
-		return st.run(ctx)
-	}
-	f := s.ownForwarding()
-	f.startProbe(began, false)
-	r, err := st.run(ctx)
+// endProbeOfStatement ends the probe after a client's statement with a result, which may be nil.
+func (f *forwarding) endProbeOfStatement(r *Result) {
 	if f.probe.IsWatching() { // it has run here
 		shortcut.Forwarding.Count(false)
 	}
 	f.finishProbe(r)
-	return r, err
 }
 
 // runAtLeaseholder forwards a statement that the probe has stopped. It returns no result and no error if that has had no effect.

@@ -22,43 +22,6 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// executePlan runs the query of a plan with its parameters. Its rows go to the destination, or to a writer if the statement is DML.
-func (st *statement) executePlan(ctx context.Context, tx *txn.Tx, p *compiled, now value.Value) (*Result, error) {
-	c := p.change
-	if c != nil && (st.session.isReadOnly() || tx.ReadOnly()) {
-		return nil, sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute %s in a read-only transaction", p.command)
-	}
-	if c != nil && (rowwriter.ChecksUseSession(c.Table) || binder.RoutedFamily(c) != nil) {
-		ctx = st.session.writing(ctx, time.UnixMicro(now.Int()))
-	}
-	r := &Result{Command: p.command, Columns: p.columns(p.query.Query)}
-	if p.outputArguments != nil {
-		st.session.running.call = p
-	}
-	if err := st.preparedStmt.checkResultColumns(r.Columns); err != nil {
-		return nil, err
-	}
-	if st.session.running.nested && st.kind != byWithClause {
-		defer st.session.leaveFrame(st.session.enterFrame())
-	}
-	err := st.beginExecution(ctx, tx, p)
-	switch {
-	case err != nil:
-	case c == nil:
-		err = st.to.receive(ctx, st, tx, now, r)
-	default:
-		err = st.runChange(ctx, tx, now, r)
-	}
-	if err != nil {
-		return nil, err
-	}
-	r.Set = st.session.running.setsConfig
-	if mayOverflow := c == nil || r.returning != nil; mayOverflow && st.kind != byWithClause && st.session.running.unread != nil {
-		st.session.attachUnread(r)
-	}
-	return r, nil
-}
-
 // writing returns a context in which CHECK constraints see the session's settings, and began as now().
 func (s *Session) writing(ctx context.Context, began time.Time) context.Context {
 	return plexec.WithWritingSession(ctx, plexec.WritingSession{Began: began, Settings: s.settings.Now()})

@@ -88,21 +88,6 @@ func (l *lockingParts) planOf(results []binder.SubqueryResult) *atomicptr.Pointe
 	return l.plans[string(key)]
 }
 
-// runWithLockingSubqueries runs a statement after its locking subqueries. p is the plan of the whole.
-func (st *statement) runWithLockingSubqueries(ctx context.Context, tx *txn.Tx, p *compiled, began time.Time) (_ *Result, err error) {
-	defer func(whole request) { st.request = whole }(st.request)
-	if err := st.runLockingSubqueries(ctx, tx, p, began); err != nil {
-		return nil, err
-	}
-	if p, err = st.plan(ctx, tx, began); err != nil {
-		return nil, err
-	}
-	if st.command == nil && p.runsOthers() { // the results may have chosen other partitions
-		defer st.beginCommand(tx, p.schema, p.tables, began).end()
-	}
-	return st.runPlan(ctx, tx, p, began)
-}
-
 // runLockingSubqueries runs the subqueries that lock rows, each once, and puts their results in their place in the request.
 func (st *statement) runLockingSubqueries(ctx context.Context, tx *txn.Tx, p *compiled, began time.Time) error {
 	if err := st.adoptLifted(p, began); err != nil {

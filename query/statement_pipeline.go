@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/internal/binder"
 	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
 	"github.com/phantomdb/phantomdb/query/internal/stats"
 	"github.com/phantomdb/phantomdb/query/internal/syntax"
@@ -21,7 +22,13 @@ import (
 )
 
 // execute runs a statement, and passes its rows to a destination. It is the only entry, also for a statement inside another: the parent
-// decides which of the outer steps it takes.
+// decides where it joins the path of a client's statement:
+//
+//	runForClient   timeouts, statistics and forwarding
+//	run            from text to a tree or a cached plan; chooses the transaction
+//	runAttempts    repeats the rest after a conflict, and commits
+//	runAtSnapshot  gives each statement at READ COMMITTED its own snapshot
+//	planAndRun     binds and optimizes unless the plan is cached, and passes its rows to the destination or to a writer
 func (s *Session) execute(ctx context.Context, r request, p parent, to destination) (*Result, error) {
 	st := &statement{session: s, request: r, parent: p, to: to}
 	switch p.kind {
@@ -33,7 +40,7 @@ func (s *Session) execute(ctx context.Context, r request, p parent, to destinati
 		return st.runAsCommand(ctx)
 	}
 	st.command = p.shared
-	return st.planAndRun(ctx, p.tx, time.UnixMicro(p.began))
+	return st.planAndRun(ctx, p.tx, nil, time.UnixMicro(p.began))
 }
 
 // runAsCommand runs a statement of a volatile function. At READ COMMITTED it has snapshots of its own, and so its own retries.
@@ -46,13 +53,14 @@ func (st *statement) runAsCommand(ctx context.Context) (*Result, error) {
 	})
 }
 
-// runForClient runs a statement under the session's timeouts, and updates activity and statistics. It rolls back a failed
-// transaction block that has no savepoint. If the transaction has ended, it releases locks and sends notifications.
+// runForClient runs a statement with all that belongs to the client's request.
 func (st *statement) runForClient(ctx context.Context) (*Result, error) {
 	s := st.session
-	if f := s.forwarding; f != nil && f.batch != nil {
+	if f := s.forwarding; f != nil && f.batch != nil { // another node has run it
 		return st.replayStep(ctx)
 	}
+
+	// 1. Start the meters and the timeouts, so that they include every wait, and show the statement as active.
 	ctx, meter := s.observed.metered(ctx)
 	ctx, cancel := s.withTimeouts(ctx)
 	defer cancel()
@@ -63,7 +71,31 @@ func (st *statement) runForClient(ctx context.Context) (*Result, error) {
 	s.observed.startStatement(began)
 	s.observed.activity.MarkActive(st.sql, s.settings.Now(), began)
 	s.calls.cache = nil // a COPY leaves one
-	r, err := st.runObserved(s.locks.WithLease(ctx), began)
+	if s.observed.depth == 0 {
+		s.hadLocks = s.holdsLocks()
+		if s.block.tx == nil {
+			s.observed.transaction++
+		}
+	}
+	waits := s.observed.logLockWaits()
+
+	// 2. Run it. If it begins a transaction whose whole result goes to the caller, the probe may send it to the node that has its rows.
+	s.observed.depth++
+	_, takesAll := st.to.(toCaller)
+	mayLeave := takesAll && s.startsWork()
+	if mayLeave {
+		s.ownForwarding().startProbe(began, false)
+	}
+	r, err := st.run(s.locks.WithLease(ctx))
+	if mayLeave {
+		s.forwarding.endProbeOfStatement(r)
+	}
+	if s.observed.depth--; s.observed.depth == 0 {
+		waits.Stop()
+	}
+
+	// 3. If its transaction has ended or failed, release the locks first, since others wait for them. Then send the notifications, which
+	// can still fail the statement, and so decide about its settings.
 	s.endStatement(ctx)
 	if s.block.tx == nil && s.mailbox.HasPending() {
 		err = s.asSQL(s.mailbox.Finish(ctx, err))
@@ -71,11 +103,15 @@ func (st *statement) runForClient(ctx context.Context) (*Result, error) {
 	if err != nil || s.batch == batchNone {
 		s.settings.EndPending(err == nil)
 	}
+
+	// 4. Count it with its final outcome.
 	cost, reported := meter.Cost().Minus(before), asTimeoutError(ctx, err)
 	if s.observed.countStatement(st, began, cost, r, reported); s.observed.depth == 0 {
 		s.recordConflicts(began.Add(s.ticket.WaitedSince(began)), cost, err)
 		s.updateAdmission(err != nil && ctx.Err() != nil)
 	}
+
+	// 5. Free its memory, apart from that of its result.
 	s.releaseRetained()
 	if err != nil || r == nil || len(r.Rows) == 0 {
 		s.running.held.Release()
@@ -89,24 +125,6 @@ func (st *statement) runForClient(ctx context.Context) (*Result, error) {
 		}
 	}
 	return r, reported
-}
-
-// runObserved is runUnderProbe with the log of lock waits.
-func (st *statement) runObserved(ctx context.Context, began time.Time) (*Result, error) {
-	s := st.session
-	if s.observed.depth == 0 {
-		s.hadLocks = s.holdsLocks()
-		if s.block.tx == nil {
-			s.observed.transaction++
-		}
-	}
-	waits := s.observed.logLockWaits()
-	s.observed.depth++
-	r, err := st.runUnderProbe(ctx, began)
-	if s.observed.depth--; s.observed.depth == 0 {
-		waits.Stop()
-	}
-	return r, err
 }
 
 // endStatement releases the locks of a transaction that has ended or cannot continue, or those that ROLLBACK TO is bound to release.
@@ -124,20 +142,15 @@ func (s *Session) endStatement(ctx context.Context) {
 	}
 }
 
-// run takes a statement from query string to rows. The steps are functions of this file:
-//
-//  1. scanText finds the constants. The string without them is the key of the plan cache.
-//  2. parse builds the syntax tree, unless the cache has a plan. A utility statement (BEGIN, SET, CREATE, COPY) has no plan, and
-//     runs from its tree.
-//  3. runInTransaction chooses the transaction, and runAttempts repeats the next two steps after a conflict. Binding needs the
-//     transaction, because that determines the schema.
-//  4. buildPlan binds and optimizes, unless the cache has a plan for this schema.
-//  5. runPlan executes the plan with the statement's arguments.
-//
-// A panic ends the statement like an error: deferred calls release its resources, and the session continues.
+// run takes a statement from its text to its result. A panic ends it like an error: deferred calls release its resources, and the session
+// continues.
 func (st *statement) run(ctx context.Context) (r *Result, err error) {
 	s := st.session
+	var tree exec.Hold
 	defer func() {
+		tree.Release()
+		s.running.matched.Close()
+		s.running.matched, s.running.lockedKeys = nil, nil
 		if d := recover(); d != nil {
 			r, err = nil, s.fail(s.engine.runner.Defects.FromPanic(d, "statement", string(st.scan.Text())))
 		}
@@ -148,8 +161,9 @@ func (st *statement) run(ctx context.Context) (r *Result, err error) {
 		s.observed.chooseMetering(st)
 		return st.runTransactionControl(ctx, p.control)
 	}
-	var tree exec.Hold
-	defer tree.Release()
+
+	// 1. Find the constants. The text without them is the key of the plan cache, and a statement with a plan needs no syntax tree.
+	isCached := false
 	if st.node == nil {
 		if err := s.holdForParser(&tree, st.sql); err != nil {
 			return nil, s.fail(err)
@@ -158,38 +172,72 @@ func (st *statement) run(ctx context.Context) (r *Result, err error) {
 			return nil, s.fail(err)
 		}
 		s.observed.chooseMetering(st)
-		if st.findInCache() {
-			return st.runInTransaction(ctx)
+		if isCached = st.findInCache(); !isCached {
+			if err := st.parse(ctx); err != nil {
+				return nil, s.fail(err)
+			}
 		}
-		if err := st.parse(ctx); err != nil {
+	}
+
+	// 2. A utility statement has no plan, and runs from its tree. Only those that control the transaction run in a failed block.
+	if !isCached {
+		n := st.node
+		switch {
+		case n == nil:
+			return &Result{}, nil
+		case n.GetTransactionStmt() != nil:
+			return st.runTransactionControl(ctx, n.GetTransactionStmt())
+		case s.block.isFailed():
+			return nil, errBlockFailed()
+		case stepKindOf(n) == stepAtOrigin:
+			if err := s.needsOrigin(); err != nil {
+				return nil, s.fail(err)
+			}
+		}
+		utility, err := st.beginUtility(ctx)
+		if err != nil {
 			return nil, s.fail(err)
 		}
-	}
-	n := st.node
-	if n == nil {
-		return &Result{}, nil
-	}
-	if t := n.GetTransactionStmt(); t != nil {
-		return st.runTransactionControl(ctx, t)
-	}
-	if s.block.isFailed() {
-		return nil, errBlockFailed()
-	}
-	if stepKindOf(n) == stepAtOrigin {
-		if err := s.needsOrigin(); err != nil {
-			return nil, s.fail(err)
+		if utility != nil {
+			r, err := utility(st, ctx)
+			return r, s.fail(err)
 		}
+		st.reads = syntax.OnlySelects(n)
 	}
-	utility, err := st.beginUtility(ctx)
-	if err != nil {
-		return nil, s.fail(err)
+
+	// 3. A cached plan that reads no table needs neither admission nor a transaction.
+	if p := st.planWithoutTables(); p != nil {
+		r, err := st.runAttempts(ctx, retryLoop{scope: noTransaction}, func(*txn.Tx) (*Result, error) { return st.planAndRun(ctx, nil, p, time.Now()) })
+		return r, s.asSQL(err)
 	}
-	if utility != nil {
-		r, err := utility(st, ctx)
-		return r, s.fail(err)
+
+	// 4. Wait for admission, before the transaction has a snapshot or locks, and choose that: the open block, or one for this statement.
+	if err := st.enterGate(ctx); err != nil {
+		return nil, err
 	}
-	st.reads = syntax.OnlySelects(n)
-	return st.runInTransaction(ctx)
+	if err := s.beginShared(ctx); err != nil {
+		return nil, err
+	}
+	scope := ownTransaction
+	if s.block.tx != nil {
+		if err := cmp.Or(st.writeLoadsIfUsed(ctx), st.finishWriters(ctx)); err != nil {
+			return nil, err
+		}
+		scope = s.blockScope()
+	} else if s.temporary.token != 0 && !st.reads && hasOnCommitTables(s.latestSchema()) {
+		scope = ownBlock
+	}
+
+	// 5. Each attempt plans anew, because its transaction determines the schema.
+	r, err = st.runAttempts(ctx, retryLoop{scope: scope}, func(tx *txn.Tx) (*Result, error) {
+		began, isInBlock := s.block.began, s.block.tx != nil
+		if !isInBlock {
+			began = s.now()
+		}
+		r, err := st.runAtSnapshot(ctx, tx, began)
+		return r, s.awaitWhatClientSees(ctx, tx, isInBlock, r, err)
+	})
+	return r, s.fail(err)
 }
 
 // findInCache gives the statement its key in the plan cache, and reports whether that has a plan. EXPLAIN shows a plan for the constants as
@@ -245,43 +293,6 @@ func (r *request) cutShardClause() error {
 	return err
 }
 
-// runInTransaction runs a statement with a plan: in the open transaction block, or in a transaction of its own. A statement that reads
-// no table may run without a transaction.
-func (st *statement) runInTransaction(ctx context.Context) (*Result, error) {
-	s := st.session
-	defer func() {
-		s.running.matched.Close()
-		s.running.matched, s.running.lockedKeys = nil, nil
-	}()
-	if p := st.planWithoutTables(); p != nil {
-		_ = st.showToProbe(p) // only fails in a dry run, which has a transaction
-		r, err := st.runAttempts(ctx, retryLoop{scope: noTransaction}, func(*txn.Tx) (*Result, error) { return st.runPlan(ctx, nil, p, time.Now()) })
-		return r, s.asSQL(err)
-	}
-	if err := st.enterGate(ctx); err != nil {
-		return nil, err
-	}
-	if err := s.beginShared(ctx); err != nil {
-		return nil, err
-	}
-	scope := ownTransaction
-	if s.block.tx != nil {
-		if err := cmp.Or(st.writeLoadsIfUsed(ctx), st.finishWriters(ctx)); err != nil {
-			return nil, err
-		}
-		scope = s.blockScope()
-	} else if s.temporary.token != 0 && !st.reads && hasOnCommitTables(s.latestSchema()) {
-		scope = ownBlock
-	}
-	r, err := st.runAttempts(ctx, retryLoop{scope: scope}, func(tx *txn.Tx) (*Result, error) {
-		if s.block.tx != nil {
-			return st.runInBlock(ctx, tx)
-		}
-		return st.runWithoutBlock(ctx, tx)
-	})
-	return r, s.fail(err)
-}
-
 // writeLoadsIfUsed writes the block's bulk loads if the statement may use a table. Inside an attempt that would end its retries.
 func (st *statement) writeLoadsIfUsed(ctx context.Context) error {
 	s := st.session
@@ -294,45 +305,35 @@ func (st *statement) writeLoadsIfUsed(ctx context.Context) error {
 	return s.writeLoadsInBlock(ctx)
 }
 
-// runWithoutBlock is an attempt in ownTransaction. Before the client sees an error, it waits until the commits that have caused it are
-// durable.
-func (st *statement) runWithoutBlock(ctx context.Context, tx *txn.Tx) (*Result, error) {
-	r, err := st.planAndRun(ctx, tx, st.session.now())
-	if err == nil {
-		return r, nil
-	}
-	err = cmp.Or(tx.AwaitDependencies(ctx), err)
-	if st.session.isReadCommitted(tx) {
-		err = rowwriter.AwaitDuplicate(ctx, tx, err)
-	}
-	return r, err
-}
-
-// runInBlock is an attempt in a transaction block. Before the client sees rows, the lack of rows, or an error, it waits until the
-// commits that these depend on are durable. So do cursors, whose rows are seen later.
-func (st *statement) runInBlock(ctx context.Context, tx *txn.Tx) (*Result, error) {
-	r, err := st.runAtSnapshot(ctx, tx, st.session.block.began)
-	if errors.Is(err, txn.ErrStatementStale) {
-		return r, err
-	}
-	if err != nil || len(r.Rows) > 0 || r.Changed == 0 {
+// awaitWhatClientSees returns the error of an attempt, after it has waited until the commits on which its outcome depends are durable. In a
+// transaction block the client sees rows, the lack of rows, or an error before the commit; so do cursors, whose rows are seen later.
+// Without a block the commit waits for all but an error.
+func (s *Session) awaitWhatClientSees(ctx context.Context, tx *txn.Tx, isInBlock bool, r *Result, err error) error {
+	switch {
+	case !isInBlock && err != nil:
 		err = cmp.Or(tx.AwaitDependencies(ctx), err)
+		if s.isReadCommitted(tx) {
+			return rowwriter.AwaitDuplicate(ctx, tx, err)
+		}
+	case !isInBlock || errors.Is(err, txn.ErrStatementStale):
+	case err != nil || len(r.Rows) > 0 || r.Changed == 0:
+		return cmp.Or(tx.AwaitDependencies(ctx), err)
 	}
-	return r, err
+	return err
 }
 
 // runAtSnapshot is planAndRun, at READ COMMITTED from a new snapshot. It then returns txn.ErrStatementStale if a row or a table that the
 // statement has locked has changed since.
 func (st *statement) runAtSnapshot(ctx context.Context, tx *txn.Tx, began time.Time) (*Result, error) {
 	if !tx.PerStatement() {
-		return st.planAndRun(ctx, tx, began)
+		return st.planAndRun(ctx, tx, nil, began)
 	}
 	if err := tx.NextSnapshot(ctx); err != nil {
 		return nil, err
 	}
 	st.repeats = true
 	at := tx.At()
-	r, err := st.planAndRun(ctx, tx, began)
+	r, err := st.planAndRun(ctx, tx, nil, began)
 	mayHaveMisread := (err == nil && st.reads) || errors.Is(err, row.ErrMalformed)
 	isOpen := tx == st.session.block.tx // unless a procedure has ended it
 	if mayHaveMisread && isOpen && tx.At() != at && !st.session.db.IsUnchangedSince(tx, at) {
@@ -342,24 +343,30 @@ func (st *statement) runAtSnapshot(ctx context.Context, tx *txn.Tx, began time.T
 	return r, err
 }
 
-// planAndRun finds or builds a plan for the schema that tx sees, and runs it. began is the time that now() returns. It first runs
-// data-modifying WITH queries and locking subqueries. Outside a transaction block it can return errNeedsBlock.
-func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, began time.Time) (*Result, error) {
-	p, err := st.plan(ctx, tx, began)
-	if err == nil {
-		err = st.showToProbe(p)
+// planAndRun runs the statement once. began is the time that now() returns. p is nil, unless it is a plan without tables, and then tx is
+// nil. Outside a transaction block it can return errNeedsBlock.
+func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, p *compiled, began time.Time) (r *Result, err error) {
+	s := st.session
+
+	// 1. Find or build the plan for the schema that tx sees, and lock its tables. The probe learns them before anything is read.
+	if tx != nil {
+		if p, err = st.plan(ctx, tx, began); err != nil {
+			return nil, err
+		}
 	}
-	if err != nil {
+	if err := st.showToProbe(p); err != nil && tx != nil { // only fails in a dry run
 		return nil, err
 	}
 	if x := st.explained; x != nil && !x.executes() {
 		x.plan = p
 		return &Result{}, st.explainParts(ctx, tx, p, began)
 	} else if x != nil && !x.isRunning {
-		defer x.begin(ctx, st.session)()
+		defer x.begin(ctx, s)()
 	}
+
+	// 2. A statement that runs others needs a transaction block for them, and a command, which orders their writes and its own.
 	bound := p.query.bound
-	if st.session.block.tx == nil {
+	if tx != nil && s.block.tx == nil {
 		calls, locks := bound.Procedures || p.actionsFire, len(p.query.Locks) > 0 || bound.Within
 		st.onlyLocks = !calls && st.reads && locks
 		if calls || st.onlyLocks {
@@ -369,13 +376,84 @@ func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, began time.Time
 	if st.command == nil && p.runsOthers() {
 		defer st.beginCommand(tx, p.schema, p.tables, began).end()
 	}
-	switch {
-	case bound.Changes:
+
+	// 3. WITH queries that change rows, and subqueries that lock them, are statements of their own. The rest is planned again with their
+	// results, which may choose other partitions.
+	if bound.Changes {
 		return st.runWithCTEChanges(ctx, p)
-	case bound.Within:
-		return st.runWithLockingSubqueries(ctx, tx, p, began)
 	}
-	return st.runPlan(ctx, tx, p, began)
+	if bound.Within && tx != nil {
+		defer func(whole request) { st.request = whole }(st.request)
+		if err := st.runLockingSubqueries(ctx, tx, p, began); err != nil {
+			return nil, err
+		}
+		if p, err = st.plan(ctx, tx, began); err != nil {
+			return nil, err
+		}
+		if st.command == nil && p.runsOthers() {
+			defer st.beginCommand(tx, p.schema, p.tables, began).end()
+		}
+	}
+
+	// 4. Give the parameters their values: the arguments, the constants, and facts such as statement_timestamp().
+	if slices.Contains(p.facts, system.Databases) && s.engine.runner.SupportsDatabases(ctx) {
+		if _, err := s.engine.cluster.Directory(ctx); err != nil { // the statement can show the database list
+			return nil, err
+		}
+	}
+	if slices.Contains(p.facts, system.StatementTime) {
+		if s.running.received = began; s.block.tx != nil { // began is when the transaction began
+			s.running.received = s.now()
+		}
+		defer func() { s.running.received = time.Time{} }()
+	}
+	st.planned = p
+	if st.values, err = st.params(p); err != nil {
+		return nil, err
+	}
+	now := value.NewTimestamp(began.UTC().UnixMicro())
+	st.verify = s.settings.Now()["verify"] == "on"
+	if x := st.explained; x != nil {
+		st.verify, st.report = x.verify, new(exec.Report)
+		defer func() { x.plan, x.report, x.undecided = p, st.report, st.undecided }()
+	}
+
+	// 5. Refuse what cannot run, before a trigger fires.
+	c := p.change
+	if c != nil && (s.isReadOnly() || tx.ReadOnly()) {
+		return nil, sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute %s in a read-only transaction", p.command)
+	}
+	r = &Result{Command: p.command, Columns: p.columns(p.query.Query)}
+	if p.outputArguments != nil {
+		s.running.call = p
+	}
+	if err := st.preparedStmt.checkResultColumns(r.Columns); err != nil {
+		return nil, err
+	}
+
+	// 6. Run the query. Its rows go to the destination, or to a writer. An error shows only those values of a row that the role may see.
+	if c != nil && (rowwriter.ChecksUseSession(c.Table) || binder.RoutedFamily(c) != nil) {
+		ctx = s.writing(ctx, time.UnixMicro(now.Int()))
+	}
+	if s.running.nested && st.kind != byWithClause {
+		defer s.leaveFrame(s.enterFrame())
+	}
+	err = st.beginExecution(ctx, tx, p)
+	switch {
+	case err != nil:
+	case c == nil:
+		err = st.to.receive(ctx, st, tx, now, r)
+	default:
+		err = st.runChange(ctx, tx, now, r)
+	}
+	if err != nil {
+		return nil, s.discloseRow(err, p.needs)
+	}
+	r.Set = s.running.setsConfig
+	if mayOverflow := c == nil || r.returning != nil; mayOverflow && st.kind != byWithClause && s.running.unread != nil {
+		s.attachUnread(r)
+	}
+	return r, nil
 }
 
 // buildPlan parses, binds and optimizes the statement. With lift, the plan is for the cache, and the constants of a client's statement become
@@ -413,33 +491,6 @@ func (st *statement) buildPlan(ctx context.Context, schema *catalog.Schema, lift
 		}
 	}
 	return c, nil
-}
-
-// runPlan executes plan p with the statement's arguments. tx is nil if p reads no table.
-func (st *statement) runPlan(ctx context.Context, tx *txn.Tx, p *compiled, began time.Time) (r *Result, err error) {
-	if slices.Contains(p.facts, system.Databases) && st.session.engine.runner.SupportsDatabases(ctx) {
-		if _, err := st.session.engine.cluster.Directory(ctx); err != nil { // the statement can show the database list
-			return nil, err
-		}
-	}
-	if slices.Contains(p.facts, system.StatementTime) {
-		if st.session.running.received = began; st.session.block.tx != nil { // began is when the transaction began
-			st.session.running.received = st.session.now()
-		}
-		defer func() { st.session.running.received = time.Time{} }()
-	}
-	st.planned = p
-	if st.values, err = st.params(p); err != nil {
-		return nil, err
-	}
-	now := value.NewTimestamp(began.UTC().UnixMicro())
-	st.verify = st.session.settings.Now()["verify"] == "on"
-	if x := st.explained; x != nil {
-		st.verify, st.report = x.verify, new(exec.Report)
-		defer func() { x.plan, x.report, x.undecided = p, st.report, st.undecided }()
-	}
-	r, err = st.executePlan(ctx, tx, p, now)
-	return r, st.session.discloseRow(err, p.needs)
 }
 
 // asTimeoutError returns the error of statement_timeout if that has caused err, and otherwise err.
