@@ -1,12 +1,15 @@
 package unittests_test
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"math/rand/v2"
 	"reflect"
 	"testing"
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/proto"
 
@@ -54,6 +57,20 @@ func fillByKind(v reflect.Value, r *rand.Rand) {
 	default:
 		v.SetUint(1 + r.Uint64N(100))
 	}
+}
+
+// Nodes of other releases read these messages, so their bytes must stay. A new field needs a new cluster format.
+func TestForwardedMessagesKeepTheirBytes(t *testing.T) {
+	var q forward.Request
+	var reply forward.Reply
+	fill(reflect.ValueOf(&q).Elem(), rand.New(rand.NewPCG(1, 1)))
+	fill(reflect.ValueOf(&reply).Elem(), rand.New(rand.NewPCG(2, 2)))
+	q.Settings.Change("app.tenant", "7", true, false)
+	q.Sequences.NoteNext(5, 100)
+	request, err := q.Encode()
+	require.NoError(t, err)
+	assert.Equal(t, "084ca7141363d7a911604f0a27338fc7fb849b333aae1c010aa622d2b6b22897", fmt.Sprintf("%x", sha256.Sum256(request)))
+	assert.Equal(t, "63eda986c4cd4afa38882fc6e4c3a79fdfc20741701c7419cb723a941aa5d2f8", fmt.Sprintf("%x", sha256.Sum256(reply.Encode())))
 }
 
 func TestRequestKeepsAllFields(t *testing.T) {
