@@ -70,7 +70,7 @@ var txnParts = []string{"txn/internal/tasks", "txn/internal/protocol", "txn/inte
 var queryTiers = [][]string{
 	{"_atomicptr", "_sorting", "_syncmap"},
 	// Data types and formats.
-	{"sqlstate", "_dictionary", "_interrupt", "_invariant", "_libm", "_lookup3", "_released", "_routine", "_schemaindex", "_scram", "_shortcut", "_stats", "_syntaxtree", "_timezone", "_timezone/generate", "_typeinfo", "_wire"},
+	{"sqlstate", "_dictionary", "_interrupt", "_invariant", "_libm", "_lookup3", "_released", "_routine", "_schemaindex", "_scram", "_shortcut", "_stats", "_syntaxtree", "_timezone", "_timezone/generate", "_typeinfo"},
 	{"_archive", "_fuzzy", "_hstore", "_ltree", "_nesting", "_numeric", "_regex", "_spill", "_trigram"},
 	{"_extsort", "_jsonb", "_textsearch"},
 	{"value"},
@@ -176,8 +176,8 @@ func forbidden(from, to string, r role) string {
 	switch a, b := slices.Index(layers, upper), slices.Index(layers, lower); {
 	case a < b:
 		return fmt.Sprintf("%s is below %s", upper, lower)
-	case upper == "query" && lower == "consensus":
-		return "query never imports consensus"
+	case upper == "query" && lower == "consensus" && to != "consensus/codec":
+		return "query imports only the codec of consensus"
 	case a == b && upper == "consensus":
 		if slices.Index(consensusPackages, from) < slices.Index(consensusPackages, to) {
 			return fmt.Sprintf("%s is below %s", from, to)
@@ -368,7 +368,7 @@ func TestLayersReject(t *testing.T) {
 		{"down", "txn/doc.go", imports("txn", "cluster", "consensus", "consensus/raftlog"), ""},
 		{"up", "consensus/doc.go", imports("consensus", "cluster"), "consensus/doc.go: imports cluster: consensus is below cluster"},
 		{"up to the root", "query/exec/doc.go", imports("exec", "."), "query/exec/doc.go: imports .: query is below root"},
-		{"past txn", "query/doc.go", imports("query", "consensus"), "query/doc.go: imports consensus: query never imports consensus"},
+		{"past txn", "query/doc.go", imports("query", "consensus"), "query/doc.go: imports consensus: query imports only the codec of consensus"},
 		{"package to facade", "txn/hlc/doc.go", imports("hlc", "txn"), "txn/hlc/doc.go: imports txn: a package does not import the facade of its layer"},
 		{"above to facade", "txn/saga/doc.go", imports("saga", "txn", "txn/mvcc"), ""},
 		{"facade to above", "txn/doc.go", imports("txn", "txn/saga"), "txn/doc.go: imports txn/saga: txn/saga is above the facade of its layer"},

@@ -12,9 +12,9 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/account"
+	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
-	"github.com/phantomdb/phantomdb/query/internal/wire"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
@@ -54,17 +54,17 @@ func (o *observation) encode() []byte {
 		b = binary.AppendUvarint(b, v)
 	}
 	for _, g := range o.gates {
-		b = binary.AppendUvarint(wire.AppendText(wire.AppendText(b, g.Key), g.Value), uint64(g.TS))
+		b = binary.AppendUvarint(codec.AppendBytes(codec.AppendText(b, g.Key), g.Value), uint64(g.TS))
 	}
 	return b
 }
 
 func decodeObservation(b []byte) (*observation, error) {
-	r := wire.Read(b)
+	r := codec.Read(b)
 	o := &observation{at: hlc.Timestamp(r.Uvarint()), version: r.Uvarint(), rolesVersion: r.Uvarint(), directoryVersion: r.Uvarint()}
 	o.made = time.Now().Add(-time.Duration(r.Uvarint()))
-	for range r.Count() {
-		o.gates = append(o.gates, txn.Row{Key: r.Text(), Value: slices.Clone(r.Bytes()), TS: hlc.Timestamp(r.Uvarint())})
+	for range r.Count(len(r.Rest)) {
+		o.gates = append(o.gates, txn.Row{Key: r.Text(len(r.Rest)), Value: slices.Clone(r.Bytes(len(r.Rest))), TS: hlc.Timestamp(r.Uvarint())})
 	}
 	if err := r.End(); err != nil {
 		return nil, fmt.Errorf("query: %s of %d bytes: %w", relayTopic, len(b), err)
@@ -205,7 +205,7 @@ func (c *Cluster) observe(ctx context.Context, id uint32) (o *observation, err e
 func (c *Cluster) requestObservation(ctx context.Context, node txn.NodeID, id uint32, asLeaseholder bool) (*observation, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.renewalInterval()/2) // the last lease then still covers a read of the catalog
 	defer cancel()
-	answers, err := c.runner.Client.CallNode(ctx, node, relayTopic, wire.AppendBool(binary.AppendUvarint(nil, uint64(id)), asLeaseholder))
+	answers, err := c.runner.Client.CallNode(ctx, node, relayTopic, codec.AppendBool(binary.AppendUvarint(nil, uint64(id)), asLeaseholder))
 	switch {
 	case err != nil:
 		return nil, err
@@ -219,7 +219,7 @@ func (c *Cluster) requestObservation(ctx context.Context, node txn.NodeID, id ui
 
 // serveObservation answers requestObservation.
 func (c *Cluster) serveObservation(ctx context.Context, request []byte) ([]byte, error) {
-	r := wire.Read(request)
+	r := codec.Read(request)
 	id, asLeaseholder := r.Uvarint(), r.Bool()
 	if r.End() != nil || id > math.MaxUint32 {
 		return nil, fmt.Errorf("query: malformed request %x for a %s", request, relayTopic)

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/query/internal/monitor"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/sequence"
 	"github.com/phantomdb/phantomdb/query/internal/settings"
-	"github.com/phantomdb/phantomdb/query/internal/wire"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -70,28 +70,28 @@ func NoticeBytes(n *sqlstate.Error) int {
 // Encode encodes the reply.
 func (r *Reply) Encode() []byte {
 	b := appendList(make([]byte, 0, 32+32*len(r.Results)), r.Results, appendResult)
-	if b = wire.AppendBool(b, r.Err != nil); r.Err != nil {
+	if b = codec.AppendBool(b, r.Err != nil); r.Err != nil {
 		b = appendError(b, r.Err)
 	}
-	if b = wire.AppendBool(appendList(b, r.Notices, appendError), r.Settings != nil); r.Settings != nil {
+	if b = codec.AppendBool(appendList(b, r.Notices, appendError), r.Settings != nil); r.Settings != nil {
 		b = r.Settings.Append(b)
 	}
 	b = appendList(b, r.Draws, func(b []byte, d sequence.Draw) []byte {
 		return appendNumbers(binary.AppendVarint(binary.AppendVarint(b, d.Sequence), d.Last), uint64(d.Count))
 	})
-	return wire.AppendBool(r.Changes.Append(b), r.SavedRounds || r.HoldsLocks)
+	return codec.AppendBool(r.Changes.Append(b), r.SavedRounds || r.HoldsLocks)
 }
 
 func appendResult(b []byte, r Result) []byte {
-	b = wire.AppendBool(wire.AppendText(appendList(b, r.Notices, appendError), r.Command), r.Set)
-	b = wire.AppendBool(appendNumbers(b, uint64(r.Changed), uint64(r.Took.Microseconds())), r.Columns != nil)
+	b = codec.AppendBool(codec.AppendText(appendList(b, r.Notices, appendError), r.Command), r.Set)
+	b = codec.AppendBool(appendNumbers(b, uint64(r.Changed), uint64(r.Took.Microseconds())), r.Columns != nil)
 	b = appendNumbers(b, uint64(r.Cost.RoundTrips), uint64(r.Cost.Retries), uint64(r.Cost.LockWaits), uint64(r.Cost.LockWait))
 	return appendList(appendList(b, r.Columns, appendColumn), r.Rows, func(b []byte, row []value.Value) []byte { return appendList(b, row, appendValue) })
 }
 
 // ParseReply decodes a reply.
 func ParseReply(b []byte) (*Reply, error) {
-	r := &reader{wire.Read(b)}
+	r := &reader{codec.Read(b)}
 	reply := &Reply{Results: readList(r, (*reader).result)}
 	if r.Bool() {
 		reply.Err = r.sqlError()
@@ -113,7 +113,7 @@ func ParseReply(b []byte) (*Reply, error) {
 
 func (r *reader) result() Result {
 	result := Result{
-		Notices: readList(r, (*reader).sqlError), Command: r.Text(), Set: r.Bool(), Changed: int(r.Uvarint()), Took: time.Duration(r.Uvarint()) * time.Microsecond,
+		Notices: readList(r, (*reader).sqlError), Command: r.text(), Set: r.Bool(), Changed: int(r.Uvarint()), Took: time.Duration(r.Uvarint()) * time.Microsecond,
 	}
 	hasColumns := r.Bool()
 	result.Cost = cluster.Cost{RoundTrips: int64(r.Uvarint()), Retries: int64(r.Uvarint()), LockWaits: int64(r.Uvarint()), LockWait: time.Duration(r.Uvarint())}

@@ -8,10 +8,10 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
 	"github.com/phantomdb/phantomdb/query/internal/sequence"
 	"github.com/phantomdb/phantomdb/query/internal/settings"
-	"github.com/phantomdb/phantomdb/query/internal/wire"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -74,17 +74,17 @@ func (q *Request) Encode() ([]byte, error) {
 	c := &q.Caller
 	b := appendNumbers(make([]byte, 0, 256+128*len(q.Steps)), uint64(c.Origin), c.Session, uint64(c.Login), uint64(c.DatabaseID), c.DirectoryVersion,
 		c.StatisticsEpoch, uint64(c.Backend), uint64(c.ClientPort), uint64(c.ServerPort), uint64(c.MaxConnections), uint64(c.Level))
-	b = wire.AppendBool(wire.AppendBool(appendTexts(b, c.User, c.Database, c.Address, c.ServerAddress), c.TakesNotices), c.ReadCommitted)
+	b = codec.AppendBool(codec.AppendBool(appendTexts(b, c.User, c.Database, c.Address, c.ServerAddress), c.TakesNotices), c.ReadCommitted)
 	b = q.Sequences.Append(q.Settings.Append(binary.AppendVarint(b, q.Clock.UnixMicro())))
 	b = appendList(binary.AppendUvarint(b, q.Loan), q.Spare, appendSpare)
-	b = binary.AppendUvarint(wire.AppendBool(binary.AppendVarint(b, q.FirstRowID), q.OnlyReads), uint64(len(q.Steps)))
+	b = binary.AppendUvarint(codec.AppendBool(binary.AppendVarint(b, q.FirstRowID), q.OnlyReads), uint64(len(q.Steps)))
 	for i := range q.Steps {
 		s := &q.Steps[i]
 		control, err := proto.Marshal(s.Control)
 		if err != nil {
 			return nil, err
 		}
-		b = wire.AppendBool(wire.AppendText(appendList(wire.AppendText(b, s.SQL), s.Args, appendValue), control), s.IsPrepared)
+		b = codec.AppendBool(codec.AppendBytes(appendList(codec.AppendText(b, s.SQL), s.Args, appendValue), control), s.IsPrepared)
 		b = appendList(appendList(b, s.Declared, appendType), s.Columns, appendColumn)
 	}
 	if len(b) > MaxRequestBytes {
@@ -95,11 +95,11 @@ func (q *Request) Encode() ([]byte, error) {
 
 // ParseRequest decodes a request. The result does not alias b.
 func ParseRequest(b []byte) (*Request, error) {
-	r, q := &reader{wire.Read(b)}, new(Request)
+	r, q := &reader{codec.Read(b)}, new(Request)
 	q.Caller = Caller{
 		Origin: txn.NodeID(r.Uvarint()), Session: r.Uvarint(), Login: uint32(r.Uvarint()), DatabaseID: uint32(r.Uvarint()), DirectoryVersion: r.Uvarint(),
 		StatisticsEpoch: r.Uvarint(), Backend: uint32(r.Uvarint()), ClientPort: int(r.Uvarint()), ServerPort: int(r.Uvarint()), MaxConnections: int(r.Uvarint()), Level: txn.Level(r.Uvarint()),
-		User: r.Text(), Database: r.Text(), Address: r.Text(), ServerAddress: r.Text(), TakesNotices: r.Bool(), ReadCommitted: r.Bool(),
+		User: r.text(), Database: r.text(), Address: r.text(), ServerAddress: r.text(), TakesNotices: r.Bool(), ReadCommitted: r.Bool(),
 	}
 	q.Clock = time.UnixMicro(r.Varint())
 	q.Settings = settings.ReadState(&r.Reader)
@@ -116,8 +116,8 @@ func ParseRequest(b []byte) (*Request, error) {
 }
 
 func (r *reader) step() Step {
-	s := Step{SQL: r.Text(), Args: readList(r, (*reader).value)}
-	if control := r.Bytes(); len(control) > 0 {
+	s := Step{SQL: r.text(), Args: readList(r, (*reader).value)}
+	if control := r.Bytes(len(r.Rest)); len(control) > 0 {
 		if s.Control = new(pgquery.TransactionStmt); proto.Unmarshal(control, s.Control) != nil {
 			r.Fail()
 		}

@@ -3,15 +3,17 @@ package forward
 import (
 	"encoding/binary"
 
+	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/internal/wire"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // A reader decodes the parts that requests and replies share. Lengths are bounded by the input.
-type reader struct{ wire.Reader }
+type reader struct{ codec.Reader }
+
+func (r *reader) text() string { return r.Text(len(r.Rest)) }
 
 func appendNumbers(b []byte, list ...uint64) []byte {
 	for _, n := range list {
@@ -22,7 +24,7 @@ func appendNumbers(b []byte, list ...uint64) []byte {
 
 func appendTexts(b []byte, list ...string) []byte {
 	for _, s := range list {
-		b = wire.AppendText(b, s)
+		b = codec.AppendText(b, s)
 	}
 	return b
 }
@@ -37,12 +39,12 @@ func appendList[T any](b []byte, list []T, appendOne func([]byte, T) []byte) []b
 
 // readList returns nil for an empty list.
 func readList[T any](r *reader, readOne func(*reader) T) []T {
-	n := r.Count()
+	n := r.Count(len(r.Rest))
 	if n == 0 {
 		return nil
 	}
 	list := make([]T, n)
-	for i := 0; i < n && !r.HasFailed(); i++ {
+	for i := 0; i < n && !r.Bad; i++ {
 		list[i] = readOne(r)
 	}
 	return list
@@ -50,36 +52,36 @@ func readList[T any](r *reader, readOne func(*reader) T) []T {
 
 func appendValue(b []byte, v value.Value) []byte {
 	encoded, _ := v.MarshalBinary() // never fails
-	return wire.AppendText(b, encoded)
+	return codec.AppendBytes(b, encoded)
 }
 
 func (r *reader) value() (v value.Value) {
-	if v.UnmarshalBinary(r.Bytes()) != nil {
+	if v.UnmarshalBinary(r.Bytes(len(r.Rest))) != nil {
 		r.Fail()
 	}
 	return v
 }
 
 func appendType(b []byte, t value.Type) []byte {
-	b = wire.AppendBool(append(b, byte(t.Kind), byte(t.Element), byte(t.Collation)), t.Fixed)
+	b = codec.AppendBool(append(b, byte(t.Kind), byte(t.Element), byte(t.Collation)), t.Fixed)
 	b = binary.AppendVarint(binary.AppendVarint(b, int64(t.Size)), int64(t.Scale))
-	return wire.AppendText(appendNumbers(b, uint64(t.OID), uint64(t.Domain)), string(t.Definition))
+	return codec.AppendText(appendNumbers(b, uint64(t.OID), uint64(t.Domain)), string(t.Definition))
 }
 
 func (r *reader) valueType() value.Type {
 	return value.Type{
 		Kind: value.Kind(r.Byte()), Element: value.Kind(r.Byte()), Collation: value.Collation(r.Byte()), Fixed: r.Bool(), Size: int32(r.Varint()),
-		Scale: int32(r.Varint()), OID: uint32(r.Uvarint()), Domain: uint32(r.Uvarint()), Definition: value.Definition(r.Text()),
+		Scale: int32(r.Varint()), OID: uint32(r.Uvarint()), Domain: uint32(r.Uvarint()), Definition: value.Definition(r.text()),
 	}
 }
 
 // appendColumn leaves out the ID, which only the plan needs.
 func appendColumn(b []byte, c plan.Output) []byte {
-	return binary.AppendVarint(appendNumbers(appendType(wire.AppendText(b, c.Name), c.Type), uint64(c.From.Table)), int64(c.From.Column))
+	return binary.AppendVarint(appendNumbers(appendType(codec.AppendText(b, c.Name), c.Type), uint64(c.From.Table)), int64(c.From.Column))
 }
 
 func (r *reader) column() plan.Output {
-	return plan.Output{Name: r.Text(), Type: r.valueType(), From: system.Place{Table: uint32(r.Uvarint()), Column: int16(r.Varint())}}
+	return plan.Output{Name: r.text(), Type: r.valueType(), From: system.Place{Table: uint32(r.Uvarint()), Column: int16(r.Varint())}}
 }
 
 func appendError(b []byte, e *sqlstate.Error) []byte {
@@ -89,7 +91,7 @@ func appendError(b []byte, e *sqlstate.Error) []byte {
 
 func (r *reader) sqlError() *sqlstate.Error {
 	return &sqlstate.Error{
-		Code: sqlstate.Code(r.Text()), Message: r.Text(), Detail: r.Text(), Hint: r.Text(), Context: r.Text(), Schema: r.Text(), Table: r.Text(),
-		Column: r.Text(), Constraint: r.Text(), Severity: r.Text(), Position: int(r.Uvarint()),
+		Code: sqlstate.Code(r.text()), Message: r.text(), Detail: r.text(), Hint: r.text(), Context: r.text(), Schema: r.text(), Table: r.text(),
+		Column: r.text(), Constraint: r.text(), Severity: r.text(), Position: int(r.Uvarint()),
 	}
 }

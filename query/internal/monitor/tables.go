@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/sorting"
-	"github.com/phantomdb/phantomdb/query/internal/wire"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -93,8 +93,8 @@ func (p *PendingChanges) Append(b []byte) []byte {
 }
 
 // ReadPendingChanges decodes the result of Append.
-func ReadPendingChanges(r *wire.Reader) (p PendingChanges) {
-	for range r.Count() {
+func ReadPendingChanges(r *codec.Reader) (p PendingChanges) {
+	for range r.Count(len(r.Rest)) {
 		p.list = append(p.list, tableChanges{uint32(r.Uvarint()), Changes{int64(r.Uvarint()), int64(r.Uvarint()), int64(r.Uvarint())}})
 	}
 	return p

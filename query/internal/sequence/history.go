@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/internal/wire"
+	"github.com/phantomdb/phantomdb/consensus/codec"
 )
 
 // A History holds the last number that one session obtained from each sequence, for currval and lastval. The zero value is empty. A
@@ -87,9 +87,9 @@ func (h *History) Append(b []byte) []byte {
 }
 
 // ReadHistory decodes the result of Append.
-func ReadHistory(r *wire.Reader) History {
+func ReadHistory(r *codec.Reader) History {
 	h := History{latest: r.Varint()}
-	count, list := r.Count(), h.recent[:]
+	count, list := r.Count(len(r.Rest)), h.recent[:]
 	if count > len(list) {
 		h.older = new(make([]number, count))
 		list = *h.older

@@ -6,22 +6,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// ValueRows returns the names and values of all settings, including custom ones. show returns the value that SHOW prints.
-func (s *State) ValueRows(show func(name string) string) (rows [][]value.Value) {
-	for _, k := range inOrder {
-		rows = append(rows, []value.Value{value.NewText(k.name), value.NewText(show(k.name))})
-	}
-	for _, name := range []string{Role, SessionAuthorization} {
-		rows = append(rows, []value.Value{value.NewText(name), value.NewText(show(name))})
-	}
-	for name, text := range s.current {
-		if _, ok := byName[name]; !ok {
-			rows = append(rows, []value.Value{value.NewText(name), value.NewText(text)})
-		}
-	}
-	return rows
-}
-
 // CatalogRows returns the rows of pg_settings, where numbers have no units. show returns the value that SHOW prints.
 func (s *State) CatalogRows(show func(name string) string) (rows [][]value.Value) {
 	orNull := func(text string) value.Value {
