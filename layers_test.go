@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -105,6 +106,7 @@ var queryTiers = [][]string{
 
 // queryTier returns the position of a package in queryTiers, -1 if it has none.
 func queryTier(dir string) int {
+	dir = regexp.MustCompile(`internal/[a-z]+/`).ReplaceAllString(dir, "internal/")
 	name := strings.Replace(cmp.Or(strings.TrimPrefix(strings.TrimPrefix(dir, "query"), "/"), "."), "internal/", "_", 1)
 	return slices.IndexFunc(queryTiers, func(tier []string) bool { return slices.Contains(tier, name) })
 }
@@ -380,10 +382,10 @@ func TestLayersReject(t *testing.T) {
 		{"clock to server", "txn/internal/clock/doc.go", imports("clock", "txn/internal/server"), "txn/internal/clock/doc.go: imports txn/internal/server: only the parts of txn above server may use it"},
 		{"protocol to clock", "txn/internal/protocol/doc.go", imports("protocol", "txn/internal/clock"), "txn/internal/protocol/doc.go: imports txn/internal/clock: only the parts of txn above clock may use it"},
 		{"saga to protocol", "txn/saga/doc.go", imports("saga", "txn/internal/protocol"), "txn/saga/doc.go: imports txn/internal/protocol: only the parts of txn above protocol may use it"},
-		{"binder to optimizer", "query/internal/binder/doc.go", imports("binder", "query/internal/plan", "query/catalog"), ""},
-		{"optimizer to binder", "query/internal/plan/doc.go", imports("plan", "query/internal/binder"), "query/internal/plan/doc.go: imports query/internal/binder: query/internal/plan is not in a higher tier than query/internal/binder"},
-		{"within a tier", "query/exec/doc.go", imports("exec", "query/internal/binder"), "query/exec/doc.go: imports query/internal/binder: query/exec is not in a higher tier than query/internal/binder"},
-		{"part to session", "query/internal/ddl/doc.go", imports("ddl", "query"), "query/internal/ddl/doc.go: imports query: query/internal/ddl is not in a higher tier than query"},
+		{"binder to optimizer", "query/internal/planner/binder/doc.go", imports("binder", "query/internal/planner/plan", "query/catalog"), ""},
+		{"optimizer to binder", "query/internal/planner/plan/doc.go", imports("plan", "query/internal/planner/binder"), "query/internal/planner/plan/doc.go: imports query/internal/planner/binder: query/internal/planner/plan is not in a higher tier than query/internal/planner/binder"},
+		{"within a tier", "query/exec/doc.go", imports("exec", "query/internal/planner/binder"), "query/exec/doc.go: imports query/internal/planner/binder: query/exec is not in a higher tier than query/internal/planner/binder"},
+		{"part to session", "query/internal/statement/ddl/doc.go", imports("ddl", "query"), "query/internal/statement/ddl/doc.go: imports query: query/internal/statement/ddl is not in a higher tier than query"},
 		{"session to test support", "query/doc.go", imports("query", "query/random"), "query/doc.go: imports query/random: query is not in a higher tier than query/random"},
 		{"new query package", "query/internal/extra/doc.go", imports("extra"), "query/internal/extra: is in no layer of the table"},
 		{"log to host", "consensus/raftlog/doc.go", imports("raftlog", "consensus"), "consensus/raftlog/doc.go: imports consensus: consensus/raftlog is below consensus"},

@@ -7,7 +7,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/query/internal/syntax"
+	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

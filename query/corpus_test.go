@@ -12,7 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
-	"github.com/phantomdb/phantomdb/query/internal/answers"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/answers"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/plexec"
-	"github.com/phantomdb/phantomdb/query/internal/rowsource"
+	"github.com/phantomdb/phantomdb/query/internal/statement/plexec"
+	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )

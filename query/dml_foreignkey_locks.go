@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/binder"
-	"github.com/phantomdb/phantomdb/query/internal/lockwait"
-	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
-	"github.com/phantomdb/phantomdb/query/internal/shortcut"
-	"github.com/phantomdb/phantomdb/query/internal/tablelock"
+	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
+	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
+	"github.com/phantomdb/phantomdb/query/internal/state/tablelock"
+	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/inheritance"
-	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
+	"github.com/phantomdb/phantomdb/query/internal/schema/inheritance"
+	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

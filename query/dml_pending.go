@@ -8,8 +8,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/inheritance"
-	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/schema/inheritance"
+	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/txn"

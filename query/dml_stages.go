@@ -7,10 +7,10 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
-	"github.com/phantomdb/phantomdb/query/internal/binder"
-	"github.com/phantomdb/phantomdb/query/internal/plexec"
-	"github.com/phantomdb/phantomdb/query/internal/rowsource"
-	"github.com/phantomdb/phantomdb/query/internal/settings"
+	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
+	"github.com/phantomdb/phantomdb/query/internal/state/settings"
+	"github.com/phantomdb/phantomdb/query/internal/statement/plexec"
+	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )

@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/binder"
-	"github.com/phantomdb/phantomdb/query/internal/lockwait"
-	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
+	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
+	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
+	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"

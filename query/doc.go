@@ -8,8 +8,8 @@
 // # From text to rows
 //
 //	parse     package parse reads the text; plans are cached by the text without its constants
-//	bind      internal/binder resolves names and types in the schema that the transaction sees
-//	optimize  internal/plan rewrites the query, orders joins, and distributes it over shards
+//	bind      internal/planner/binder resolves names and types in the schema that the transaction sees
+//	optimize  internal/planner/plan rewrites the query, orders joins, and distributes it over shards
 //	execute   package exec runs it: fragments on the nodes that have the rows, the rest here
 //
 // Session.execute in statement_pipeline.go drives these steps, and docs/internals/query.md has a map of

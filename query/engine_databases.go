@@ -4,11 +4,11 @@ import (
 	"context"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/archive"
-	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
-	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
-	"github.com/phantomdb/phantomdb/query/internal/monitor"
-	"github.com/phantomdb/phantomdb/query/internal/tablelock"
+	"github.com/phantomdb/phantomdb/query/internal/base/archive"
+	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
+	"github.com/phantomdb/phantomdb/query/internal/state/catalogcache"
+	"github.com/phantomdb/phantomdb/query/internal/state/monitor"
+	"github.com/phantomdb/phantomdb/query/internal/state/tablelock"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/advisory"
-	"github.com/phantomdb/phantomdb/query/internal/analyze"
-	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
-	"github.com/phantomdb/phantomdb/query/internal/lockwait"
+	"github.com/phantomdb/phantomdb/query/internal/state/advisory"
+	"github.com/phantomdb/phantomdb/query/internal/state/catalogcache"
+	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
+	"github.com/phantomdb/phantomdb/query/internal/statement/analyze"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )

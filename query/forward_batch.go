@@ -10,11 +10,11 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/ddl"
-	"github.com/phantomdb/phantomdb/query/internal/forward"
-	"github.com/phantomdb/phantomdb/query/internal/lockwait"
-	"github.com/phantomdb/phantomdb/query/internal/monitor"
-	"github.com/phantomdb/phantomdb/query/internal/syntax"
+	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
+	"github.com/phantomdb/phantomdb/query/internal/state/monitor"
+	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
+	"github.com/phantomdb/phantomdb/query/internal/statement/ddl"
+	"github.com/phantomdb/phantomdb/query/internal/statement/forward"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/value"
 )

@@ -11,9 +11,9 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/forward"
-	"github.com/phantomdb/phantomdb/query/internal/runner"
-	"github.com/phantomdb/phantomdb/query/internal/sequence"
+	"github.com/phantomdb/phantomdb/query/internal/state/runner"
+	"github.com/phantomdb/phantomdb/query/internal/state/sequence"
+	"github.com/phantomdb/phantomdb/query/internal/statement/forward"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/sequence"
+	"github.com/phantomdb/phantomdb/query/internal/state/sequence"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 

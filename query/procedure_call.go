@@ -5,7 +5,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/plexec"
+	"github.com/phantomdb/phantomdb/query/internal/statement/plexec"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

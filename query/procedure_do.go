@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/internal/plexec"
-	"github.com/phantomdb/phantomdb/query/internal/plpgsql"
-	"github.com/phantomdb/phantomdb/query/internal/syntax"
+	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
+	"github.com/phantomdb/phantomdb/query/internal/statement/plexec"
+	"github.com/phantomdb/phantomdb/query/internal/types/plpgsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )

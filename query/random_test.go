@@ -14,7 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query"
-	"github.com/phantomdb/phantomdb/query/internal/stats"
+	"github.com/phantomdb/phantomdb/query/internal/base/stats"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/random"
 	"github.com/phantomdb/phantomdb/query/sqlstate"

@@ -4,10 +4,10 @@ import (
 	"cmp"
 
 	"github.com/phantomdb/phantomdb/query/exec"
-	"github.com/phantomdb/phantomdb/query/internal/binder"
-	"github.com/phantomdb/phantomdb/query/internal/cursor"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/internal/rowsource"
+	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
+	"github.com/phantomdb/phantomdb/query/internal/statement/cursor"
+	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/account"
-	"github.com/phantomdb/phantomdb/query/internal/monitor"
+	"github.com/phantomdb/phantomdb/query/internal/state/monitor"
 )
 
 // The account of a statement has its time, and the wait of its request in the socket. The commit of an implicit transaction block and the

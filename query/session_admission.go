@@ -7,7 +7,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/query/internal/admission"
+	"github.com/phantomdb/phantomdb/query/internal/state/admission"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

@@ -8,9 +8,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/bulk"
-	"github.com/phantomdb/phantomdb/query/internal/runner"
-	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
+	"github.com/phantomdb/phantomdb/query/internal/state/runner"
+	"github.com/phantomdb/phantomdb/query/internal/state/sqlerror"
+	"github.com/phantomdb/phantomdb/query/internal/statement/bulk"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"

@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/advisory"
-	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
-	"github.com/phantomdb/phantomdb/query/internal/cursor"
-	"github.com/phantomdb/phantomdb/query/internal/monitor"
-	"github.com/phantomdb/phantomdb/query/internal/notify"
-	"github.com/phantomdb/phantomdb/query/internal/sequence"
-	"github.com/phantomdb/phantomdb/query/internal/settings"
+	"github.com/phantomdb/phantomdb/query/internal/state/advisory"
+	"github.com/phantomdb/phantomdb/query/internal/state/catalogcache"
+	"github.com/phantomdb/phantomdb/query/internal/state/monitor"
+	"github.com/phantomdb/phantomdb/query/internal/state/notify"
+	"github.com/phantomdb/phantomdb/query/internal/state/sequence"
+	"github.com/phantomdb/phantomdb/query/internal/state/settings"
+	"github.com/phantomdb/phantomdb/query/internal/statement/cursor"
 )
 
 // A checkpoint is the state of a session that both ROLLBACK TO and a retry restore. The transaction has its own marks for writes and row

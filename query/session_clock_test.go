@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
-	"github.com/phantomdb/phantomdb/query/internal/testnodes"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/testnodes"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )

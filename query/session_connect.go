@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/acl"
-	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
-	"github.com/phantomdb/phantomdb/query/internal/settings"
-	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
+	"github.com/phantomdb/phantomdb/query/internal/state/acl"
+	"github.com/phantomdb/phantomdb/query/internal/state/catalogcache"
+	"github.com/phantomdb/phantomdb/query/internal/state/settings"
+	"github.com/phantomdb/phantomdb/query/internal/state/sqlerror"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )

@@ -10,9 +10,9 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
-	"github.com/phantomdb/phantomdb/query/internal/settings"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/state/settings"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )

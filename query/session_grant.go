@@ -4,9 +4,9 @@ import (
 	"context"
 	"sync"
 
-	"github.com/phantomdb/phantomdb/query/internal/admission"
-	"github.com/phantomdb/phantomdb/query/internal/rowsource"
-	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
+	"github.com/phantomdb/phantomdb/query/internal/state/admission"
+	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"
+	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
 	"github.com/phantomdb/phantomdb/txn"
 )
 

@@ -5,8 +5,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/phantomdb/phantomdb/query/internal/cursor"
-	"github.com/phantomdb/phantomdb/query/internal/rowsource"
+	"github.com/phantomdb/phantomdb/query/internal/statement/cursor"
+	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

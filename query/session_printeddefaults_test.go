@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/boundsql"
+	"github.com/phantomdb/phantomdb/query/internal/schema/boundsql"
 )
 
 // After DDL, the catalog binds only the defaults of the changed table again. The test is not parallel, because it replaces the printer.

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/runner"
-	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
-	"github.com/phantomdb/phantomdb/query/internal/settings"
+	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/state/runner"
+	"github.com/phantomdb/phantomdb/query/internal/state/settings"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/txn"
 )

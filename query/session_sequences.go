@@ -6,9 +6,9 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/acl"
-	"github.com/phantomdb/phantomdb/query/internal/sequence"
-	"github.com/phantomdb/phantomdb/query/internal/tablelock"
+	"github.com/phantomdb/phantomdb/query/internal/state/acl"
+	"github.com/phantomdb/phantomdb/query/internal/state/sequence"
+	"github.com/phantomdb/phantomdb/query/internal/state/tablelock"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/query/internal/monitor"
+	"github.com/phantomdb/phantomdb/query/internal/state/monitor"
 )
 
 // countRetry records that the statement runs again after a conflict.

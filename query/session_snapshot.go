@@ -9,7 +9,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/query/internal/settings"
+	"github.com/phantomdb/phantomdb/query/internal/state/settings"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"

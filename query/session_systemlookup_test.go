@@ -15,7 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/corpus"
-	"github.com/phantomdb/phantomdb/query/internal/virtualtable"
+	"github.com/phantomdb/phantomdb/query/internal/schema/virtualtable"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )

@@ -9,8 +9,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/runner"
-	"github.com/phantomdb/phantomdb/query/internal/settings"
+	"github.com/phantomdb/phantomdb/query/internal/state/runner"
+	"github.com/phantomdb/phantomdb/query/internal/state/settings"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"

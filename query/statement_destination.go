@@ -6,10 +6,10 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/exec"
-	"github.com/phantomdb/phantomdb/query/internal/bulk"
-	"github.com/phantomdb/phantomdb/query/internal/cursor"
-	"github.com/phantomdb/phantomdb/query/internal/rowsource"
-	"github.com/phantomdb/phantomdb/query/internal/rowwriter"
+	"github.com/phantomdb/phantomdb/query/internal/statement/bulk"
+	"github.com/phantomdb/phantomdb/query/internal/statement/cursor"
+	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"
+	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )

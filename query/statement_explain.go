@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/exec"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 func formatMillis(d time.Duration) string { return fmt.Sprintf("%.3f ms", float64(d)/1e6) }

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/consensus/account"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // largestFirst returns the parts of an account by their time.

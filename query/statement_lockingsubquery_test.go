@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/query/internal/stats"
+	"github.com/phantomdb/phantomdb/query/internal/base/stats"
 )
 
 // The parts of a statement with locking subqueries are planned once, whatever its constants and their rows are.

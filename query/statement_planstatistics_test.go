@@ -12,7 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/stats"
+	"github.com/phantomdb/phantomdb/query/internal/base/stats"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/testdata/reads"
 )

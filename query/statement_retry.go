@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/phantomdb/phantomdb/query/internal/catalogcache"
+	"github.com/phantomdb/phantomdb/query/internal/state/catalogcache"
 	"github.com/phantomdb/phantomdb/txn"
 )
 

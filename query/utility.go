@@ -7,7 +7,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/query/internal/ddl"
+	"github.com/phantomdb/phantomdb/query/internal/statement/ddl"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )

@@ -7,9 +7,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/analyze"
-	"github.com/phantomdb/phantomdb/query/internal/monitor"
-	"github.com/phantomdb/phantomdb/query/internal/syntax"
+	"github.com/phantomdb/phantomdb/query/internal/state/monitor"
+	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
+	"github.com/phantomdb/phantomdb/query/internal/statement/analyze"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/testnodes"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/testnodes"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"

@@ -10,9 +10,9 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/exec"
-	"github.com/phantomdb/phantomdb/query/internal/ddl"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/internal/syntax"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
+	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
+	"github.com/phantomdb/phantomdb/query/internal/statement/ddl"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )

@@ -92,7 +92,7 @@ const regression, fix = "3", "3 - 2"
 // playWeek requires that a week without failures opens no issue. A file stands in for IANA's latest time zones.
 func playWeek(ctx context.Context, r *repository) error {
 	latest := filepath.Join(r.dir, "tzdb-version")
-	if _, err := r.shell(ctx, `tail -c 5 query/internal/timezone/zones.zip >"$1"`, latest); err != nil {
+	if _, err := r.shell(ctx, `tail -c 5 query/internal/types/timezone/zones.zip >"$1"`, latest); err != nil {
 		return err
 	}
 	r.env = append(r.env, "PHANTOM_TZ_VERSION_URL=file://"+latest)

@@ -56,7 +56,7 @@
 //     is lower. Read every version that was ever released.
 //  5. A new service between nodes: give it a new name, to which older nodes answer
 //     transport.ErrNoService, and handle that error.
-//  6. Plan fragments need only a description of the previous format; see package query/internal/released.
+//  6. Plan fragments need only a description of the previous format; see package query/internal/base/released.
 //
 // # Invariants
 //

@@ -2,7 +2,7 @@ package meta
 
 // The format gates of all layers: the first cluster format in which every node can read, replay and enforce a feature. Until
 // the cluster has that format, a node does without the feature or refuses it. The parts of query plans are listed by release
-// instead, in query/internal/released. docs/reference/formats.md says what each format gives to users.
+// instead, in query/internal/base/released. docs/reference/formats.md says what each format gives to users.
 const (
 	formatUnusedIDs     = 2 // ranges of unused IDs are stored as records; before, a new ID must be above all others
 	FormatReadCommitted = 2 // keys are validated from timestamps of their own; before, READ COMMITTED is serializable

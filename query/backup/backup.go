@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/phantomdb/phantomdb/query/internal/archive"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/base/archive"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 

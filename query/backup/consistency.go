@@ -3,7 +3,7 @@ package backup
 import (
 	"context"
 
-	"github.com/phantomdb/phantomdb/query/internal/consistency"
+	"github.com/phantomdb/phantomdb/query/internal/statement/consistency"
 )
 
 // A Check compares the replicas of a running cluster with each other, its indexes with their rows, and its foreign keys with their parents.

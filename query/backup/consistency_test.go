@@ -18,7 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/backup"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/testnodes"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/testnodes"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/query/internal/archive"
+	"github.com/phantomdb/phantomdb/query/internal/base/archive"
 )
 
 // A restore writes to all shards at the same time, and restores every range.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
-	"github.com/phantomdb/phantomdb/query/internal/archive"
+	"github.com/phantomdb/phantomdb/query/internal/base/archive"
 )
 
 func TestMain(m *testing.M) {

@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/phantomdb/phantomdb/query/internal/archive"
+	"github.com/phantomdb/phantomdb/query/internal/base/archive"
 )
 
 // Format is the version of the files that this package writes. It also reads all earlier ones.

@@ -3,7 +3,7 @@ package backup
 import (
 	"context"
 
-	"github.com/phantomdb/phantomdb/query/internal/archive"
+	"github.com/phantomdb/phantomdb/query/internal/base/archive"
 )
 
 // A Node runs commands of this package on a node of the cluster. It must be safe for concurrent use. It

@@ -11,7 +11,7 @@ import (
 	"sort"
 	"sync"
 
-	"github.com/phantomdb/phantomdb/query/internal/archive"
+	"github.com/phantomdb/phantomdb/query/internal/base/archive"
 )
 
 // RestoreOptions configures Restore. A zero field selects its default.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/phantomdb/phantomdb/query/internal/salvage"
+	"github.com/phantomdb/phantomdb/query/internal/statement/salvage"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 

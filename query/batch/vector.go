@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/internal/dictionary"
+	"github.com/phantomdb/phantomdb/query/internal/base/dictionary"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/txn"
 )
 

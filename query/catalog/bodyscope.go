@@ -1,6 +1,6 @@
 package catalog
 
-import "github.com/phantomdb/phantomdb/query/internal/storedsql"
+import "github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 
 // A bodyScope is what a schema has while the body of a function is bound in it.
 type bodyScope struct {

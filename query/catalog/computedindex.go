@@ -3,7 +3,7 @@ package catalog
 import (
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/internal/inverted"
+	"github.com/phantomdb/phantomdb/query/internal/schema/inverted"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 )
 
 // A Check is a CHECK constraint.

@@ -3,7 +3,7 @@ package catalog
 import (
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
+	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 )
 
 // derivedValues has the results of Derive by key. It is a hash trie that only grows, so it needs no lock. A sync.Map would be

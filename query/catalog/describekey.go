@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/value"
 )

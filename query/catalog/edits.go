@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/internal/catalogedit"
+	"github.com/phantomdb/phantomdb/query/internal/schema/catalogedit"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/catalogedit"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
-	"github.com/phantomdb/phantomdb/query/internal/storedsql"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/schema/catalogedit"
+	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 )
 
 // Transactions that change definitions exclude each other by locks on names. A transaction locks exclusively what it creates, changes or

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/extension"
-	"github.com/phantomdb/phantomdb/query/internal/routine"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/base/routine"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/types/extension"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"

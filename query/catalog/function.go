@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/routine"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
-	"github.com/phantomdb/phantomdb/query/internal/storedsql"
+	"github.com/phantomdb/phantomdb/query/internal/base/routine"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )

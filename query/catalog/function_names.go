@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/internal/storedsql"
+	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/txn"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/internal/catalogedit"
+	"github.com/phantomdb/phantomdb/query/internal/schema/catalogedit"
 	"github.com/phantomdb/phantomdb/txn"
 )
 

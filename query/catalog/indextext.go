@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/storedsql"
+	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 )
 
 // Key returns the SQL of the expression as an element of CREATE INDEX: in parentheses, unless it is a function call.

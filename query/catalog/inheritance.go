@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/internal/partition"
-	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/schema/partition"
+	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/txn"
 )
 

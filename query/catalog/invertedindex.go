@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/inverted"
-	"github.com/phantomdb/phantomdb/query/internal/opclass"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/schema/inverted"
+	"github.com/phantomdb/phantomdb/query/internal/schema/opclass"
 	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/value"
 )

@@ -6,10 +6,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
-	"github.com/phantomdb/phantomdb/query/internal/catalogedit"
-	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/schema/catalogedit"
+	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

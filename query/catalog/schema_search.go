@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
-	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
-	"github.com/phantomdb/phantomdb/query/internal/storedsql"
+	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
+	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/query/parse"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // A Trigger runs a function when a statement changes rows of its table.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 // An accessPath finds the spans of a table that can have rows for which a condition is true. It uses the ranges of the primary key, or

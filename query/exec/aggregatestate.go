@@ -9,9 +9,9 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/interrupt"
-	"github.com/phantomdb/phantomdb/query/internal/numeric"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
+	"github.com/phantomdb/phantomdb/query/internal/types/numeric"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 // A join without an equality would test all pairs of rows. If its condition orders integers or times of the two sides, as with BETWEEN

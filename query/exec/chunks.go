@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 // chunks compiles an operator that runs a plan for each chunk of its input. It compiles the plan for large chunks when that is needed.

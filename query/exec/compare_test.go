@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/corpus"
-	"github.com/phantomdb/phantomdb/query/internal/answers"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/answers"
 	"github.com/phantomdb/phantomdb/query/memory"
 	"github.com/phantomdb/phantomdb/query/value"
 )

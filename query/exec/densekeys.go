@@ -6,8 +6,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/internal/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/interrupt"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

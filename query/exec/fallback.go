@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 // neededOutputs returns the columns of an operator that another needs.

@@ -2,7 +2,7 @@ package exec
 
 import (
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 // filter compiles a filter. It passes the condition on to a scan below, which then reads fewer rows.

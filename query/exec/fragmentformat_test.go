@@ -16,12 +16,12 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/internal/released"
+	"github.com/phantomdb/phantomdb/query/internal/base/released"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-var describeTo = flag.String("describe", "", "`file` for what this program sends, when its format is released: ../internal/released/FORMAT.txt")
+var describeTo = flag.String("describe", "", "`file` for what this program sends, when its format is released: ../internal/base/released/FORMAT.txt")
 
 // sentRels are the operators that fragments are made of, as init registers them.
 var sentRels = []any{

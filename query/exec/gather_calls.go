@@ -8,7 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
 )
 
 // maxPointReads is the most rows that are read by key instead of with a fragment.

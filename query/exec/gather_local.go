@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/internal/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 // A fragment for each bucket pays for itself when it saves sending rows, or has enough of them to run in parallel. For a few rows on

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 // A graceJoin is the state of a hash join whose build side does not fit in memory. Both sides are

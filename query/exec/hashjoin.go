@@ -2,7 +2,7 @@ package exec
 
 import (
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 // A hashJoin reads its right side into a hash table, and probes it with the rows of the left.

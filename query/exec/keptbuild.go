@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/internal/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 // A broadcast join sends the same rows to each bucket, and a reference table the same rows with each statement. So a join keeps the

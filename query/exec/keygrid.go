@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/dictionary"
+	"github.com/phantomdb/phantomdb/query/internal/base/dictionary"
 )
 
 // A keyGrid caches the key numbers of a hashTable whose columns have few values each: integers that lie close together, or dictionary

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 // A keyOrder is the top-N sort above a scan that wants rows in the order in which they are stored, or in the opposite one: by the first

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 // A localExchange passes rows from a Gather to its fragments if these run in the same process. The rows

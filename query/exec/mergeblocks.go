@@ -7,7 +7,7 @@ import (
 	"sort"
 
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 // A blockMerge merges sorted cursors a block at a time. It copies the rows of all inputs up to some key, and sorts them again by radix.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/internal/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 // If all rows of a range pass its conditions, a page is just their first ones. A leaseholder on this node returns these by a call. That

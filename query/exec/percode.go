@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/dictionary"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/base/dictionary"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 // An expression of one dictionary-encoded column is evaluated once for each code, in the first row that has it. It is not evaluated for

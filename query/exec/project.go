@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 // project compiles an operator that computes columns. It omits those that are not needed, unless they are volatile.

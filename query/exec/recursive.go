@@ -2,7 +2,7 @@ package exec
 
 import (
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 // A recursiveOp runs a recursive query. Each step runs the second term as a program of its own, so that nothing that

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

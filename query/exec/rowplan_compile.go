@@ -3,8 +3,8 @@ package exec
 import (
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/internal/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
 // maxValuesRows is the length of a VALUES list up to which single rows are faster than a batch.

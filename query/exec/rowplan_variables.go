@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/interrupt"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

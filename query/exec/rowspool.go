@@ -2,7 +2,7 @@ package exec
 
 import (
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/spill"
+	"github.com/phantomdb/phantomdb/query/internal/base/spill"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

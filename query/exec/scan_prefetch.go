@@ -3,7 +3,7 @@ package exec
 import (
 	"context"
 
-	"github.com/phantomdb/phantomdb/query/internal/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
 )
 
 // A keyPrefetcher is a Source whose rows can be on other nodes, where each read by key takes a round trip.

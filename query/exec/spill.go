@@ -4,7 +4,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/spill"
+	"github.com/phantomdb/phantomdb/query/internal/base/spill"
 )
 
 // A Disk is where runs write rows that do not fit in memory. Each run has its own file, which is

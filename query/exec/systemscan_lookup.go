@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
-	"github.com/phantomdb/phantomdb/query/internal/shortcut"
-	"github.com/phantomdb/phantomdb/query/internal/virtualtable"
+	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
+	"github.com/phantomdb/phantomdb/query/internal/schema/virtualtable"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/spill"
+	"github.com/phantomdb/phantomdb/query/internal/base/spill"
 )
 
 // A partition is a partition of a window function, with its rows counted from 0. The last column has

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
-	"github.com/phantomdb/phantomdb/query/internal/regex"
+	"github.com/phantomdb/phantomdb/query/internal/types/regex"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

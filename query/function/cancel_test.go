@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

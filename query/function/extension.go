@@ -3,8 +3,8 @@ package function
 import (
 	"context"
 
-	"github.com/phantomdb/phantomdb/query/internal/extension"
-	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/types/extension"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

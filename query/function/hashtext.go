@@ -1,7 +1,7 @@
 package function
 
 import (
-	"github.com/phantomdb/phantomdb/query/internal/lookup3"
+	"github.com/phantomdb/phantomdb/query/internal/base/lookup3"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

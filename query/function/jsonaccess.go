@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/interrupt"
-	"github.com/phantomdb/phantomdb/query/internal/jsonb"
+	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/types/jsonb"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )

@@ -3,7 +3,7 @@ package function
 import (
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/jsonb"
+	"github.com/phantomdb/phantomdb/query/internal/types/jsonb"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

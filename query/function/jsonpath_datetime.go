@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/phantomdb/phantomdb/query/internal/jsonpath"
+	"github.com/phantomdb/phantomdb/query/internal/types/jsonpath"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )

@@ -3,7 +3,7 @@ package function
 import (
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/internal/textsearch"
+	"github.com/phantomdb/phantomdb/query/internal/types/textsearch"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )

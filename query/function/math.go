@@ -5,7 +5,7 @@ import (
 	"math/big"
 
 	"github.com/phantomdb/phantomdb/query/internal/libm"
-	"github.com/phantomdb/phantomdb/query/internal/numeric"
+	"github.com/phantomdb/phantomdb/query/internal/types/numeric"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/query/internal/jsonb"
-	"github.com/phantomdb/phantomdb/query/internal/timezone"
+	"github.com/phantomdb/phantomdb/query/internal/types/jsonb"
+	"github.com/phantomdb/phantomdb/query/internal/types/timezone"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )

@@ -17,7 +17,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )

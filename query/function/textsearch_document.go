@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/interrupt"
-	"github.com/phantomdb/phantomdb/query/internal/jsonb"
-	"github.com/phantomdb/phantomdb/query/internal/textsearch"
+	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/types/jsonb"
+	"github.com/phantomdb/phantomdb/query/internal/types/textsearch"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )

@@ -3,7 +3,7 @@ package function
 import (
 	"time"
 
-	"github.com/phantomdb/phantomdb/query/internal/timezone"
+	"github.com/phantomdb/phantomdb/query/internal/types/timezone"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
-	"github.com/phantomdb/phantomdb/query/internal/timezone"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/types/timezone"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

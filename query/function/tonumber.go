@@ -4,7 +4,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/phantomdb/phantomdb/query/internal/numeric"
+	"github.com/phantomdb/phantomdb/query/internal/types/numeric"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )

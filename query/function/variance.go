@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"math"
 
-	"github.com/phantomdb/phantomdb/query/internal/numeric"
+	"github.com/phantomdb/phantomdb/query/internal/types/numeric"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

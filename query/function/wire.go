@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/phantomdb/phantomdb/query/internal/released"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/base/released"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

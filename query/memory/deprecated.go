@@ -1,6 +1,6 @@
 package memory
 
-import "github.com/phantomdb/phantomdb/query/internal/plan"
+import "github.com/phantomdb/phantomdb/query/internal/planner/plan"
 
 // Way is ExecutionMode.
 //

@@ -1,6 +1,6 @@
 package memory
 
-import "github.com/phantomdb/phantomdb/query/internal/plan"
+import "github.com/phantomdb/phantomdb/query/internal/planner/plan"
 
 // An ExecutionMode is a way in which package exec can run plans: distributed, by column, with little memory.
 type ExecutionMode struct {

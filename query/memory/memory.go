@@ -9,8 +9,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/binder"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/naive"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/internal/dictionary"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/base/dictionary"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // The benefit of a column is the work that it saves a scan, for each of its bytes, divided by the time between its scans. That time comes

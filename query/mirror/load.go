@@ -8,8 +8,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/account"
-	"github.com/phantomdb/phantomdb/query/internal/dictionary"
-	"github.com/phantomdb/phantomdb/query/internal/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/base/dictionary"
+	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/stats"
+	"github.com/phantomdb/phantomdb/query/internal/base/stats"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 

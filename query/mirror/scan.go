@@ -8,8 +8,8 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/dictionary"
-	"github.com/phantomdb/phantomdb/query/internal/stats"
+	"github.com/phantomdb/phantomdb/query/internal/base/dictionary"
+	"github.com/phantomdb/phantomdb/query/internal/base/stats"
 )
 
 // Open returns a cursor of the rows, nil for the zero value. It omits the groups for whose zone maps skip returns true. These are indexed

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )

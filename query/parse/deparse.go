@@ -8,7 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/phantomdb/phantomdb/query/internal/syntaxtree"
+	"github.com/phantomdb/phantomdb/query/internal/base/syntaxtree"
 )
 
 // The deparser of libpg_query omits parentheses and quotes that the grammar needs: it writes (a OR b) IS NULL as a OR b IS NULL. So no

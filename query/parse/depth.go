@@ -3,7 +3,7 @@ package parse
 import (
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/nesting"
+	"github.com/phantomdb/phantomdb/query/internal/base/nesting"
 )
 
 // A nestingLevel has the depth of the syntax tree within a pair of parentheses or a CASE: at the current token, and the

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/phantomdb/phantomdb/query/internal/syntaxtree"
+	"github.com/phantomdb/phantomdb/query/internal/base/syntaxtree"
 )
 
 // EachLockingSubquery calls fn for each subquery with a locking clause, until fn returns an error. fn may replace the

@@ -7,7 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/phantomdb/phantomdb/query/internal/syntaxtree"
+	"github.com/phantomdb/phantomdb/query/internal/base/syntaxtree"
 )
 
 // Parameterize replaces constants in a syntax tree by parameters, numbered from first, so that statements that

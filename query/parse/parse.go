@@ -6,7 +6,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/query/internal/nesting"
+	"github.com/phantomdb/phantomdb/query/internal/base/nesting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

@@ -3,7 +3,7 @@ package parse
 import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/phantomdb/phantomdb/query/internal/syntaxtree"
+	"github.com/phantomdb/phantomdb/query/internal/base/syntaxtree"
 )
 
 // Walk calls visit for a node of a syntax tree and all nodes below it, from the top down. It leaves out those below a node for which

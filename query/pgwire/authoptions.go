@@ -3,7 +3,7 @@ package pgwire
 import (
 	"crypto/tls"
 
-	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
+	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 )
 
 // authOptions are the options for authentication: those of Options until SetAccess is called.

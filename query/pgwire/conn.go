@@ -17,7 +17,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query"
-	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
+	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query/backup"
 	"github.com/phantomdb/phantomdb/query/corpus"
-	"github.com/phantomdb/phantomdb/query/internal/answers"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/answers"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"

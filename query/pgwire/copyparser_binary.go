@@ -3,7 +3,7 @@ package pgwire
 import (
 	"encoding/binary"
 
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"

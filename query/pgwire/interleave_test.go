@@ -13,7 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
-	"github.com/phantomdb/phantomdb/query/internal/interleave"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/interleave"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"

@@ -15,7 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query"
-	"github.com/phantomdb/phantomdb/query/internal/testnodes"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/testnodes"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 	"github.com/phantomdb/phantomdb/txn"
 )

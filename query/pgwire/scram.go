@@ -12,8 +12,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/scram"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/base/scram"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // The SASL mechanisms. With the second one the client verifies that it talks to the owner of the server's certificate,

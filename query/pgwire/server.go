@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/query"
-	"github.com/phantomdb/phantomdb/query/internal/atomicptr"
-	"github.com/phantomdb/phantomdb/query/internal/scram"
+	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
+	"github.com/phantomdb/phantomdb/query/internal/base/scram"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/phantomdb/phantomdb/query/internal/plan"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"

@@ -7,7 +7,7 @@ import (
 	"math/bits"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/jsonb"
+	"github.com/phantomdb/phantomdb/query/internal/types/jsonb"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/extension"
+	"github.com/phantomdb/phantomdb/query/internal/types/extension"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

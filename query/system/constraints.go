@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
-	"github.com/phantomdb/phantomdb/query/internal/storedsql"
+	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 )
 
 // A constraint is one of a table. A primary key or a unique constraint has an index of its own; a foreign key has that of

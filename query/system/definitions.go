@@ -7,8 +7,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/boundsql"
-	"github.com/phantomdb/phantomdb/query/internal/storedsql"
+	"github.com/phantomdb/phantomdb/query/internal/schema/boundsql"
+	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/value"
 )

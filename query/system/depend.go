@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/routine"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/base/routine"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // An address identifies an object in pg_depend: the relation of pg_catalog that lists it, its OID, and a column number,

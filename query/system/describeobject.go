@@ -2,7 +2,7 @@ package system
 
 import (
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/routine"
+	"github.com/phantomdb/phantomdb/query/internal/base/routine"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

@@ -2,8 +2,8 @@ package system
 
 import (
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/extension"
-	"github.com/phantomdb/phantomdb/query/internal/opclass"
+	"github.com/phantomdb/phantomdb/query/internal/schema/opclass"
+	"github.com/phantomdb/phantomdb/query/internal/types/extension"
 )
 
 const plpgsqlExtension = 13559

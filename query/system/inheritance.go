@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/inheritance"
-	"github.com/phantomdb/phantomdb/query/internal/partition"
+	"github.com/phantomdb/phantomdb/query/internal/schema/inheritance"
+	"github.com/phantomdb/phantomdb/query/internal/schema/partition"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

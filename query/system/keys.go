@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
-	"github.com/phantomdb/phantomdb/query/internal/shortcut"
-	"github.com/phantomdb/phantomdb/query/internal/storedsql"
-	"github.com/phantomdb/phantomdb/query/internal/virtualtable"
+	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
+	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
+	"github.com/phantomdb/phantomdb/query/internal/schema/virtualtable"
 )
 
 // A keyKind says how the value of a column leads to the owner of its row.

@@ -7,9 +7,9 @@ import (
 	"sync"
 
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/opclass"
-	"github.com/phantomdb/phantomdb/query/internal/routine"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/base/routine"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/schema/opclass"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/routine"
+	"github.com/phantomdb/phantomdb/query/internal/base/routine"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/extension"
-	"github.com/phantomdb/phantomdb/query/internal/routine"
-	"github.com/phantomdb/phantomdb/query/internal/storedsql"
+	"github.com/phantomdb/phantomdb/query/internal/base/routine"
+	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
+	"github.com/phantomdb/phantomdb/query/internal/types/extension"
 )
 
 // routineAddress returns a routine in the relation that lists it.

@@ -2,7 +2,7 @@ package system
 
 import (
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/virtualtable"
+	"github.com/phantomdb/phantomdb/query/internal/schema/virtualtable"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

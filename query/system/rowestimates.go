@@ -5,7 +5,7 @@ import (
 	"sort"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

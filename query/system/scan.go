@@ -11,10 +11,10 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
-	"github.com/phantomdb/phantomdb/query/internal/sorting"
-	"github.com/phantomdb/phantomdb/query/internal/syncmap"
-	"github.com/phantomdb/phantomdb/query/internal/virtualtable"
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
+	"github.com/phantomdb/phantomdb/query/internal/base/syncmap"
+	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/schema/virtualtable"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

@@ -1,6 +1,6 @@
 package value
 
-import "github.com/phantomdb/phantomdb/query/internal/typeinfo"
+import "github.com/phantomdb/phantomdb/query/internal/base/typeinfo"
 
 // CastsImplicitly reports whether one kind is implicitly converted to another.
 func (k Kind) CastsImplicitly(to Kind) bool {

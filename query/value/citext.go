@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/text/unicode/rangetable"
 
-	"github.com/phantomdb/phantomdb/query/internal/typeinfo"
+	"github.com/phantomdb/phantomdb/query/internal/base/typeinfo"
 )
 
 func init() {

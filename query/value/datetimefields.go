@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/query/internal/timezone"
+	"github.com/phantomdb/phantomdb/query/internal/types/timezone"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/phantomdb/phantomdb/query/internal/timezone"
+	"github.com/phantomdb/phantomdb/query/internal/types/timezone"
 )
 
 // A DateStyle is an output format of dates and timestamps.

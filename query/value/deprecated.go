@@ -3,7 +3,7 @@ package value
 import (
 	"math/big"
 
-	"github.com/phantomdb/phantomdb/query/internal/numeric"
+	"github.com/phantomdb/phantomdb/query/internal/types/numeric"
 )
 
 // narrowed rounds a result to a Decimal. It returns an error if an operand is wide.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/query/internal/mutate"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/mutate"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )

@@ -1,8 +1,8 @@
 package value
 
 import (
-	"github.com/phantomdb/phantomdb/query/internal/hstore"
-	"github.com/phantomdb/phantomdb/query/internal/jsonb"
+	"github.com/phantomdb/phantomdb/query/internal/types/hstore"
+	"github.com/phantomdb/phantomdb/query/internal/types/jsonb"
 )
 
 func init() {

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/typeinfo"
+	"github.com/phantomdb/phantomdb/query/internal/base/typeinfo"
 )
 
 // IntervalFields returns the fields and the precision of an interval type.

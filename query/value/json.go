@@ -1,7 +1,7 @@
 package value
 
 import (
-	"github.com/phantomdb/phantomdb/query/internal/jsonb"
+	"github.com/phantomdb/phantomdb/query/internal/types/jsonb"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

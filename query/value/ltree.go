@@ -3,7 +3,7 @@ package value
 import (
 	"fmt"
 
-	"github.com/phantomdb/phantomdb/query/internal/ltree"
+	"github.com/phantomdb/phantomdb/query/internal/types/ltree"
 )
 
 // The bytes of an ltree are an ltree.Path. Those of its two kinds of queries are their text, as it is written to clients.

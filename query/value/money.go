@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/typeinfo"
+	"github.com/phantomdb/phantomdb/query/internal/base/typeinfo"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/jsonb"
-	"github.com/phantomdb/phantomdb/query/internal/typeinfo"
+	"github.com/phantomdb/phantomdb/query/internal/base/typeinfo"
+	"github.com/phantomdb/phantomdb/query/internal/types/jsonb"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"iter"
 
-	"github.com/phantomdb/phantomdb/query/internal/typeinfo"
+	"github.com/phantomdb/phantomdb/query/internal/base/typeinfo"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

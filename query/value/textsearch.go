@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"unicode/utf8"
 
-	"github.com/phantomdb/phantomdb/query/internal/textsearch"
+	"github.com/phantomdb/phantomdb/query/internal/types/textsearch"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

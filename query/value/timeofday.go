@@ -3,7 +3,7 @@ package value
 import (
 	"cmp"
 
-	"github.com/phantomdb/phantomdb/query/internal/numeric"
+	"github.com/phantomdb/phantomdb/query/internal/types/numeric"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"time"
 
-	"github.com/phantomdb/phantomdb/query/internal/typeinfo"
+	"github.com/phantomdb/phantomdb/query/internal/base/typeinfo"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

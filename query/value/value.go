@@ -5,8 +5,8 @@ import (
 	"math"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/jsonb"
-	"github.com/phantomdb/phantomdb/query/internal/numeric"
+	"github.com/phantomdb/phantomdb/query/internal/types/jsonb"
+	"github.com/phantomdb/phantomdb/query/internal/types/numeric"
 )
 
 // A Value is a value of some Kind, or null. The zero Value is null.

@@ -3,7 +3,7 @@ package value
 import (
 	"time"
 
-	"github.com/phantomdb/phantomdb/query/internal/timezone"
+	"github.com/phantomdb/phantomdb/query/internal/types/timezone"
 )
 
 // The functions of this file are for sessions whose time zone is not UTC. A nil zone is UTC everywhere.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 )
 
 // BenchmarkTwin asks what the transactions of pgbench -M prepared cost on three nodes, in counts that repeat. Another node than

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/budget"
-	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 )
 
 const budgetFile = "../../../testdata/budgets.txt"

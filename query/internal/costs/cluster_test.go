@@ -15,7 +15,7 @@ import (
 
 	"github.com/phantomdb/phantomdb"
 	sockets "github.com/phantomdb/phantomdb/consensus/testdata/network"
-	"github.com/phantomdb/phantomdb/query/internal/stats"
+	"github.com/phantomdb/phantomdb/query/internal/base/stats"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/testdata/reads"

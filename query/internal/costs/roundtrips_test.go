@@ -23,7 +23,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/budget"
-	"github.com/phantomdb/phantomdb/query/internal/runner"
+	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 )
 
 // An operation is a case of testdata/roundtrips.txt.

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
-	"github.com/phantomdb/phantomdb/query/internal/admission"
+	"github.com/phantomdb/phantomdb/query/internal/state/admission"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/query/internal/advisory"
+	"github.com/phantomdb/phantomdb/query/internal/state/advisory"
 )
 
 func claim(session uint64, m advisory.Mode) advisory.Claim {

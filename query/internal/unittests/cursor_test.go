@@ -10,8 +10,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/query/exec"
-	"github.com/phantomdb/phantomdb/query/internal/cursor"
-	"github.com/phantomdb/phantomdb/query/internal/syntax"
+	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
+	"github.com/phantomdb/phantomdb/query/internal/statement/cursor"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

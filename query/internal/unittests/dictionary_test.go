@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/query/internal/dictionary"
+	"github.com/phantomdb/phantomdb/query/internal/base/dictionary"
 )
 
 const groups, groupRows = 100, 1024

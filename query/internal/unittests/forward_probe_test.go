@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/forward"
+	"github.com/phantomdb/phantomdb/query/internal/statement/forward"
 	"github.com/phantomdb/phantomdb/txn"
 )
 

@@ -3,7 +3,7 @@ package unittests_test
 import (
 	"testing"
 
-	"github.com/phantomdb/phantomdb/query/internal/fuzzy"
+	"github.com/phantomdb/phantomdb/query/internal/types/fuzzy"
 )
 
 func TestFuzzyPhoneticCodes(t *testing.T) {

@@ -3,7 +3,7 @@ package unittests_test
 import (
 	"testing"
 
-	"github.com/phantomdb/phantomdb/query/internal/hstore"
+	"github.com/phantomdb/phantomdb/query/internal/types/hstore"
 )
 
 func TestHstoreFormsRoundTrip(t *testing.T) {

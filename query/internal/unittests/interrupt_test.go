@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/query/internal/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
 )
 
 func catching(f func()) (err error) {

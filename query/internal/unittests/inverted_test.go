@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/query/internal/inverted"
+	"github.com/phantomdb/phantomdb/query/internal/schema/inverted"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

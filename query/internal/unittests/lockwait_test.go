@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
-	"github.com/phantomdb/phantomdb/query/internal/lockwait"
+	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/consensus/account"
-	"github.com/phantomdb/phantomdb/query/internal/monitor"
+	"github.com/phantomdb/phantomdb/query/internal/state/monitor"
 	sqlparse "github.com/phantomdb/phantomdb/query/parse"
 )
 

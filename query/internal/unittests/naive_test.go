@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/query/internal/answers"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/answers"
 	"github.com/phantomdb/phantomdb/query/memory"
 	"github.com/phantomdb/phantomdb/query/value"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/query/internal/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 )
 
 // Each version of an index keeps the contents of a Go map that was copied then.

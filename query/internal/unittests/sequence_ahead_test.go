@@ -11,7 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/sequence"
+	"github.com/phantomdb/phantomdb/query/internal/state/sequence"
 )
 
 func keep(t *testing.T, caches []*sequence.Cache) {

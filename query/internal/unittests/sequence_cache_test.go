@@ -12,8 +12,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/sequence"
-	"github.com/phantomdb/phantomdb/query/internal/testnodes"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/testnodes"
+	"github.com/phantomdb/phantomdb/query/internal/state/sequence"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"

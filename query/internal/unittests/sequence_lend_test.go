@@ -9,7 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/sequence"
+	"github.com/phantomdb/phantomdb/query/internal/state/sequence"
 )
 
 const oid = 7

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/acl"
-	"github.com/phantomdb/phantomdb/query/internal/sqlerror"
+	"github.com/phantomdb/phantomdb/query/internal/state/acl"
+	"github.com/phantomdb/phantomdb/query/internal/state/sqlerror"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"

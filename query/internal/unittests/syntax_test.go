@@ -8,8 +8,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
-	"github.com/phantomdb/phantomdb/query/internal/runner"
-	"github.com/phantomdb/phantomdb/query/internal/syntax"
+	"github.com/phantomdb/phantomdb/query/internal/state/runner"
+	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

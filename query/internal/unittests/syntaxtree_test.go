@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"github.com/phantomdb/phantomdb/query/internal/syntaxtree"
+	"github.com/phantomdb/phantomdb/query/internal/base/syntaxtree"
 )
 
 // For every kind of node, and every alternative of a oneof, Children yields all fields in the order of their declaration.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/query/internal/trigram"
+	"github.com/phantomdb/phantomdb/query/internal/types/trigram"
 )
 
 func TestTrigramShowSortsAndHashes(t *testing.T) {

@@ -79,7 +79,7 @@ func TestLimitsAreAsStated(t *testing.T) {
 		n <<= map[string]int{" KiB": 10, " MiB": 20}[string(r[2])]
 		name := string(r[3])
 		if len(r[4]) == 0 { // the limits of depth share their package and their SQLSTATE
-			name = "query/internal/nesting." + name
+			name = "query/internal/base/nesting." + name
 		}
 		want, flag := flags[name]
 		if !flag {

@@ -1,0 +1,191 @@
+package binder
+
+import (
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// in binds IN with a list of expressions. name is the operator: <> for NOT IN.
+//
+// IN with a subquery is another node of the syntax tree: see binder.subquery.
+func (o *operation) in(x *pgquery.A_Expr, name string) (*plan.Expr, error) {
+	left, err := o.operand(x.Lexpr)
+	if err != nil {
+		return nil, err
+	}
+	list := []*plan.Expr{left}
+	for _, n := range x.Rexpr.GetList().GetItems() {
+		e, err := o.operand(n)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, e)
+	}
+	if err := o.binder.countCopies(left, len(list)-2); err != nil {
+		return nil, err
+	}
+	return o.binder.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) {
+		list[0] = left
+		return o.inList(list, name)
+	})
+}
+
+// inList binds list[0] IN (list[1:]) as an OR of equalities, or NOT IN as an AND of inequalities. It may convert the elements
+// of list in place.
+//
+// This follows PostgreSQL's transformAExprIn. The OR gives SQL's nulls for free: without a match, a null in the list makes
+// IN null, so NOT IN is never true.
+func (o *operation) inList(list []*plan.Expr, name string) (*plan.Expr, error) {
+	left, result := list[0], &plan.Expr{Op: plan.Or, Type: plan.Boolean, At: o.at}
+	if name == "<>" {
+		result.Op = plan.And
+	}
+	// Elements that do not depend on the row are converted to a common type if there is one. The others are compared
+	// in their own types.
+	constants, positions := []*plan.Expr{left}, []int(nil)
+	for i, e := range list {
+		if i > 0 && !o.scope.dependsOnRow(e) {
+			constants, positions = append(constants, e), append(positions, i)
+		}
+	}
+	literals := left.Type.Fixed && !slices.ContainsFunc(constants[1:], func(e *plan.Expr) bool { return !isUntyped(e) }) // each takes the form of the char(n)
+	if _, err := commonKind(constants, "IN"); err == nil && len(positions) > 1 && !literals {
+		if _, err := o.binder.unify(constants, "IN"); err != nil {
+			return nil, err
+		}
+		for i, at := range positions {
+			list[at] = constants[i+1]
+		}
+	}
+	for _, e := range list[1:] {
+		test, err := o.test(name, left, e)
+		if err != nil {
+			return nil, err
+		}
+		result.Args = append(result.Args, test)
+	}
+	if len(result.Args) == 1 {
+		result = result.Args[0]
+	}
+	return result, nil
+}
+
+// dependsOnRow reports whether an expression refers to a column of the query itself.
+func (s *scope) dependsOnRow(e *plan.Expr) (varies bool) {
+	if e.Op == plan.Constant {
+		return false
+	}
+	e.ReferencedColumns(func(id plan.ID) {
+		for _, src := range s.sources {
+			varies = varies || slices.ContainsFunc(src.columns, func(c namedColumn) bool { return c.id == id })
+		}
+	})
+	return varies
+}
+
+// between binds BETWEEN and BETWEEN SYMMETRIC.
+//
+// As in PostgreSQL, x BETWEEN a AND b is x >= a AND x <= b, so a volatile x is evaluated twice. NOT BETWEEN is x < a OR x > b.
+func (o *operation) between(x *pgquery.A_Expr) (*plan.Expr, error) {
+	e, err := o.operand(x.Lexpr)
+	if err != nil {
+		return nil, err
+	}
+	symmetric := x.Kind == pgquery.A_Expr_Kind_AEXPR_BETWEEN_SYM || x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM
+	copies := 1 // additional copies of e in the plan
+	if symmetric {
+		copies = 3
+	}
+	if err := o.binder.countCopies(e, copies); err != nil {
+		return nil, err
+	}
+	ends := make([]*plan.Expr, 2)
+	for i, n := range x.Rexpr.GetList().GetItems() {
+		if ends[i], err = o.operand(n); err != nil {
+			return nil, err
+		}
+		if err := o.binder.countCopies(ends[i], copies/2); err != nil {
+			return nil, err
+		}
+	}
+	toLow, toHigh, ofBounds, ofOrders := ">=", "<=", plan.And, plan.Or
+	if x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN || x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM {
+		toLow, toHigh, ofBounds, ofOrders = "<", ">", ofOrders, ofBounds
+	}
+	test := func(low, high *plan.Expr) (*plan.Expr, error) {
+		l, err := o.test(toLow, e, low)
+		if err != nil {
+			return nil, err
+		}
+		h, err := o.test(toHigh, e, high)
+		if err != nil {
+			return nil, err
+		}
+		return &plan.Expr{Op: ofBounds, Type: plan.Boolean, Args: []*plan.Expr{l, h}, At: o.at}, nil
+	}
+	out, err := test(ends[0], ends[1])
+	if err != nil || !symmetric {
+		return out, err
+	}
+	other, err := test(ends[1], ends[0])
+	if err != nil {
+		return nil, err
+	}
+	return &plan.Expr{Op: ofOrders, Type: plan.Boolean, Args: []*plan.Expr{out, other}, At: o.at}, nil
+}
+
+// anyOfQuery binds IN, ANY or ALL with a subquery, which has been bound as rel with one column.
+func (b *binder) anyOfQuery(s *scope, l *pgquery.SubLink, rel plan.Rel, out namedColumn) (*plan.Expr, error) {
+	o, name := b.newOperation(s, l, l.OperName, l.Location), "="
+	if len(l.OperName) > 0 {
+		name = l.OperName[len(l.OperName)-1].GetString_().GetSval()
+	}
+	o.isImplied = len(o.qualifier) == 0
+	left, err := o.operand(l.Testexpr)
+	if err != nil {
+		return nil, err
+	}
+	column, all := plan.ColumnRef(out.id, out.typ), l.SubLinkType == pgquery.SubLinkType_ALL_SUBLINK
+	if out.typ.Domain == 0 {
+		column.Type = out.typ.Base()
+	}
+	test, err := o.apply(name, left, column)
+	switch {
+	case err != nil:
+		return nil, err
+	case test.Kind() != value.Bool:
+		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "row comparison operator must yield type boolean, not type %s", typeText(test.Type)).At(o.at)
+	case o.isComparison(test) && (column.Kind() != value.TSQuery || test.Args[0].Kind() == value.TSQuery): // see compareQueries
+		if right := test.Args[1]; right.Op != plan.Column {
+			rel = &plan.Project{Input: rel, Columns: []plan.Computed{{ID: b.newID(), Expr: right}}}
+		}
+		return &plan.Expr{Op: quantifier(all), Type: plan.Boolean, Test: test.Test, Args: test.Args[:1:1], Sub: rel, At: o.at}, nil
+	}
+	return b.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) {
+		o.restart()
+		test, err := o.apply(name, left, column)
+		if err != nil {
+			return nil, err
+		}
+		return b.quantifiedTest(test, rel, all), nil
+	})
+}
+
+func quantifier(all bool) plan.Op {
+	if all {
+		return plan.AllOf
+	}
+	return plan.AnyOf
+}
+
+// quantifiedTest returns whether a test holds for any row of rel, or for all. The result is null if a null test could change it.
+func (b *binder) quantifiedTest(test *plan.Expr, rel plan.Rel, all bool) *plan.Expr {
+	yes := &plan.Expr{Op: plan.Constant, Type: plan.Boolean, Value: value.NewBool(true)}
+	results := &plan.Project{Input: rel, Columns: []plan.Computed{{ID: b.newID(), Expr: test}}}
+	return &plan.Expr{Op: quantifier(all), Type: plan.Boolean, Test: plan.Equal, Args: []*plan.Expr{yes}, Sub: results, At: test.At}
+}

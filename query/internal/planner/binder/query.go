@@ -1,0 +1,355 @@
+package binder
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/base/nesting"
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
+	"github.com/phantomdb/phantomdb/query/internal/schema/inheritance"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/query/value"
+)
+
+// maxColumns is PostgreSQL's limit on the columns of a result.
+const maxColumns = 1_664
+
+// newQuery returns a copy of q for which the optimizer can use indexes with expressions or predicates.
+func newQuery(q plan.Query) *plan.Query { return plan.NewQuery(q, BindIndexExpressions) }
+
+// Bind binds a SELECT or VALUES statement. params are the parameter types that are known; the context determines
+// the others. returned are the results of subqueries that ran before, which ResultPlaceholder represents in the syntax tree.
+func Bind(schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned ...SubqueryResult) (*plan.Query, error) {
+	return bind(context.Background(), schema, sql, s, params, returned, false)
+}
+
+// BindContext is like Bind. It stops when ctx ends, and returns its error.
+func BindContext(ctx context.Context, schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned ...SubqueryResult) (*plan.Query, error) {
+	return bind(ctx, schema, sql, s, params, returned, false)
+}
+
+// BindChange is BindInsert, BindUpdate, BindDelete or BindMerge, by the type of n. It stops when ctx ends, and returns its error.
+func BindChange(ctx context.Context, schema *catalog.Schema, sql string, n *pgquery.Node, params []value.Type, returned ...SubqueryResult) (_ *Change, err error) {
+	defer interrupt.Catch(&err)
+	b := &binder{resolver: resolver{schema: schema, sql: sql}, ctx: ctx, params: slices.Clone(params), returned: returned}
+	return b.bindChange(n)
+}
+
+func (b *binder) bindChange(n *pgquery.Node) (*Change, error) {
+	switch {
+	case n.GetInsertStmt() != nil:
+		return b.bindInsert(n.GetInsertStmt())
+	case n.GetUpdateStmt() != nil:
+		return b.bindUpdate(n.GetUpdateStmt())
+	case n.GetDeleteStmt() != nil:
+		return b.bindDelete(n.GetDeleteStmt())
+	case n.GetMergeStmt() != nil:
+		return b.bindMerge(n.GetMergeStmt())
+	}
+	return nil, b.unsupported(n, "this kind of change")
+}
+
+// bind binds a SELECT. isSubquery is true if it is a part of another statement, which determines the types of
+// unknown literals.
+func bind(ctx context.Context, schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned []SubqueryResult, isSubquery bool) (*plan.Query, error) {
+	b := &binder{resolver: resolver{schema: schema, sql: sql}, ctx: ctx, params: slices.Clone(params), returned: returned}
+	return b.bindQuery(s, isSubquery)
+}
+
+// bindQuery is bind for a new binder.
+func (b *binder) bindQuery(s *pgquery.SelectStmt, isSubquery bool) (_ *plan.Query, err error) {
+	defer interrupt.Catch(&err)
+	rel, out, err := b.query(nil, s, queryOptions{outermost: true, keepUnknown: isSubquery})
+	if err != nil {
+		return nil, err
+	}
+	q := newQuery(plan.Query{Rel: rel, Locks: b.locks})
+	for i, c := range out {
+		if c.hidden {
+			q.Hidden++ // the last columns, returned as they are stored
+			c.typ = c.typ.Bare()
+			q.Columns = append(q.Columns, plan.Output{ID: c.id, Type: c.typ})
+			continue
+		}
+		if c.typ.Kind == value.Null && !isSubquery { // no context has determined its type
+			out[i].typ.Kind = value.Text
+		}
+		q.Columns = append(q.Columns, plan.Output{Name: c.name, ID: c.id, Type: out[i].typ, From: c.from})
+	}
+	if !isSubquery {
+		b.withOutputForms(q)
+	}
+	q.Params, err = b.parameterTypes()
+	plan.SetComparesParams(q, b.comparesParams)
+	q.Within, q.Changes = b.subqueriesLock, b.hasModifyingCTE
+	q.Last, q.Facts, q.Tables, q.Tells = b.lastID, b.facts, b.tables, b.readsSystemTables || b.functions != nil || b.namesType && len(b.tables) == 0
+	q.Needs, q.Procedures, q.SystemTables = b.requiredPrivileges(), b.procedures, b.systemTables
+	return q, err
+}
+
+// parameterTypes returns the types of the parameters. It fails if one could not be determined.
+func (b *binder) parameterTypes() ([]value.Type, error) {
+	if err := b.checkRowParams(); err != nil {
+		return nil, err
+	}
+	for i, t := range b.params {
+		if t.Kind == value.Null && !b.partial {
+			return nil, sqlstate.New(sqlstate.IndeterminateDatatype, "could not determine data type of parameter $%d", i+1)
+		}
+	}
+	return b.params, nil
+}
+
+// A binder binds one query, DML statement or expression of a definition: it resolves names and types in the syntax tree, and
+// builds the plan.
+type binder struct {
+	resolver
+	ctx    context.Context //nolint:containedctx // it lives for one call; nil: binding cannot be canceled
+	params []value.Type
+	// facts are the session facts that the last of params carry, and ownParams is the number of params
+	// before them.
+	facts        []system.Fact
+	ownParams    int
+	systemTables []*system.Relation
+	// untypedParams are the references to parameters that had no type when they were first bound. A CTE is bound
+	// at each reference, and must get the same types each time.
+	untypedParams map[*pgquery.ParamRef]bool
+	// absentGroups has the queries that expandGroupingSets has made.
+	absentGroups map[*pgquery.SelectStmt]groupingSet
+	lastID       plan.ID
+	depth        int
+	nodes        int
+	// repeated is how many of the CTEs that are being bound have several references.
+	repeated int
+	// systemColumns are the system columns whose names occur in the statement.
+	systemColumns *[]systemColumn
+	// functions are the functions of the system catalog. It is nil until the statement calls one.
+	functions *system.Functions
+	// rowParams are the untyped parameters in ROW expressions that no cast has converted.
+	rowParams []*plan.Expr
+	// readsSystemTables is true if the plan contains rows of a system relation.
+	readsSystemTables bool
+	// setOperand is the latest side of a set operation that was begun.
+	setOperand *pgquery.SelectStmt
+	// deferredParams has the untyped parameters that such sides select, by the columns that lack their values.
+	deferredParams map[plan.ID]*plan.Expr
+	// locks are the row locks of the outermost query.
+	locks           []plan.Lock
+	inserts         bool // the statement is an INSERT
+	readsTarget     bool // it reads a column of the rows that it changes
+	upserts         bool // it has ON CONFLICT
+	subqueriesLock  bool // subqueries lock rows
+	hasModifyingCTE bool // queries of WITH change rows
+	// collation is that of the operands, as far as they are bound, of the expression that is being bound.
+	collation value.Collation
+	// formerTypes is true within a definition of a table that lacks catalog.Table.WholeTypes. formerBody makes it true in all
+	// scopes: see BindFormer.
+	formerTypes, formerBody bool
+	// partial is true if the statement is a query of WITH. The rest of the text can determine the types of parameters.
+	partial  bool
+	inserted insertedQuery
+	assigned []int // the columns that SET names
+	pins
+	// boundArguments has the arguments of a call that were bound to choose its overload. Binding them again would be exponential for nested calls.
+	boundArguments map[*pgquery.Node]*plan.Expr
+	// bound records the result for each expression. It is nil unless the tree is to be printed: see boundTree.
+	bound map[*pgquery.Node]*plan.Expr
+	literals
+	// underPath is true if the definition is bound under the search path of each session that uses it.
+	underPath bool
+	// storedDefault is true if the expression is a stored default, whose literals do not depend on the session.
+	storedDefault bool
+	// inlined are the keys of the functions whose bodies, and of the parameters whose defaults, are being bound.
+	inlined []string
+	// returned are the results of subqueries that ran before the statement.
+	returned   []SubqueryResult
+	procedures bool // see Query.Procedures
+	// comparesParams is the result of plan.ComparesParams.
+	comparesParams bool
+	// callsStored is true if a definition calls a function in a way that needs meta.FormatStoredSQL.
+	callsStored bool
+	// through are the views through which the statement changes its table.
+	through viewChain
+	// family is that of the table which the statement changes; may be nil.
+	family *inheritance.Family
+	// keyless is a table that is bound as if it had no primary key; may be nil.
+	keyless *catalog.Table
+	// cursorKey is for WHERE CURRENT OF; may be nil.
+	cursorKey CursorKey
+}
+
+// newID allocates the next column ID of the plan.
+func (b *binder) newID() plan.ID {
+	interrupt.Check(b.ctx)
+	b.lastID++
+	return b.lastID
+}
+
+// enter counts one more level of nesting and one more bound expression or query, and fails if a limit is exceeded. CTEs
+// count at each reference.
+func (b *binder) enter() error {
+	interrupt.Check(b.ctx)
+	b.depth++
+	b.nodes++
+	return b.checkComplexity()
+}
+
+// maxNodes returns how many expressions and queries the statement may have: plan.MaxNodes, plus one for each byte of its
+// text. So only copies, such as those of CTEs, can exceed the limit.
+func (b *binder) maxNodes() int { return plan.MaxNodes + len(b.sql) }
+
+// checkComplexity returns an error if the statement exceeds a limit.
+func (b *binder) checkComplexity() error {
+	if err := nesting.Query.Check(b.depth); err != nil {
+		return err
+	}
+	if limit := b.maxNodes(); b.nodes > limit {
+		return sqlstate.New(sqlstate.StatementTooComplex, "statement is too complex").
+			With(fmt.Sprintf("It has more than %d parts.", limit), "A WITH query counts once for each reference to it.")
+	}
+	return nil
+}
+
+// computeOnce calls bind to build an expression in which e occurs several times. If e is volatile, or calls a stable
+// user-defined function for each row, bind gets a reference to it. The result is then a Let that computes e once for each row.
+func (b *binder) computeOnce(e *plan.Expr, bind func(e *plan.Expr) (*plan.Expr, error)) (*plan.Expr, error) {
+	if !plan.IsVolatile(e) && (!b.procedures || plan.CallsOf(e)&plan.CallsReaderPerRow == 0 || plan.VolatilityOf(e) == plan.ImmutableClass) {
+		return bind(e)
+	}
+	id := b.newID()
+	body, err := bind(plan.ColumnRef(id, e.Type))
+	if err != nil {
+		return nil, err
+	}
+	return &plan.Expr{Op: plan.Let, Type: body.Type, ID: id, Args: []*plan.Expr{e, body}, At: body.At}, nil
+}
+
+// countCopies counts copies of e against the statement's size limit, and fails if it is exceeded. Nested
+// expressions that the plan repeats would otherwise grow exponentially.
+func (b *binder) countCopies(e *plan.Expr, copies int) error {
+	b.nodes += copies * plan.ExprSize(e, b.maxNodes())
+	return b.checkComplexity()
+}
+
+// leave ends the level of nesting that enter began.
+func (b *binder) leave() { b.depth-- }
+
+// queryOptions say how a query is used. They do not apply to its subqueries. The zero value is for an ordinary subquery.
+type queryOptions struct {
+	// outermost is true if the query is the statement itself. Only then does it return the keys to lock, and can its WITH clause change rows.
+	outermost bool
+	// keepUnknown is true if literals in the result keep the type unknown, because the enclosing statement determines it.
+	keepUnknown bool
+}
+
+// query binds a query of any form with its WITH clause, ORDER BY and LIMIT: a SELECT, a set operation, VALUES, or the
+// placeholder of a subquery that ran before. It expands grouping sets first. It returns the plan and the columns of its
+// result.
+func (b *binder) query(outer *scope, s *pgquery.SelectStmt, opts queryOptions) (plan.Rel, []namedColumn, error) {
+	if err := b.enter(); err != nil {
+		return nil, nil, err
+	}
+	defer b.leave()
+	defer b.restoreOperands(b.withoutOperands())
+	if err := b.refuseInto(s); err != nil {
+		return nil, nil, err
+	}
+	withScope := &scope{outer: outer}
+	if s.WithClause != nil {
+		level := nestedWith
+		if opts.outermost {
+			level = topLevelWith
+		}
+		if err := b.bindWith(withScope, s.WithClause, level); err != nil {
+			return nil, nil, err
+		}
+	}
+	var rel plan.Rel
+	var out []namedColumn
+	var err error
+	if hasGroupingSets(s) {
+		if s, err = b.expandGroupingSets(s); err != nil {
+			return nil, nil, err
+		}
+	}
+	switch result := b.resultFor(s); {
+	case result != nil:
+		rel, out = b.returnedRows(result, opts.keepUnknown)
+	case s.Op != pgquery.SetOperation_SETOP_NONE:
+		rel, out, err = b.setOperation(withScope, s)
+	case len(s.ValuesLists) > 0:
+		rel, out, err = b.values(withScope, s.ValuesLists)
+	default:
+		rel, out, err = b.bindSelect(withScope, s, opts)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if s.Op != pgquery.SetOperation_SETOP_NONE || len(s.ValuesLists) > 0 {
+		if rel, err = b.sortResult(outer, rel, out, s); err != nil {
+			return nil, nil, err
+		}
+	}
+	rel, err = b.limit(withScope, rel, out, s)
+	if l, limited := rel.(*plan.Limit); limited && opts.outermost && plan.HasSkipLocked(b.locks) {
+		rel, out = b.deferLimit(l, out)
+	}
+	return rel, out, err
+}
+
+// sortResult binds the ORDER BY of a set operation or of VALUES, which only sees the columns out of the result. Neither can lock rows.
+func (b *binder) sortResult(outer *scope, rel plan.Rel, out []namedColumn, s *pgquery.SelectStmt) (plan.Rel, error) {
+	if err := refuseLocking(s, false, false, false); err != nil {
+		return nil, err
+	}
+	sorted := &scope{outer: outer, sources: []*source{{columns: out}}, place: "ORDER BY"}
+	keys, err := b.orderBy(sorted, s.SortClause, out, nil)
+	if err != nil {
+		return nil, err
+	}
+	if s.Op != pgquery.SetOperation_SETOP_NONE && slices.ContainsFunc(keys, func(k plan.Key) bool { return k.Expr.Op != plan.Column }) {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "invalid UNION/INTERSECT/EXCEPT ORDER BY clause").
+			With("Only result column names can be used, not expressions or functions.", "Add the expression/function to every SELECT, or move the UNION into a FROM clause.")
+	}
+	if len(keys) > 0 {
+		rel = &plan.Sort{Input: rel, Keys: keys}
+	}
+	return rel, nil
+}
+
+// makeDeterministic makes a limit in a CTE select the same rows at each reference. The rows would otherwise
+// depend on the order in which they are read, unless ORDER BY is a total order. It sorts by all columns after
+// the given order.
+func (b *binder) makeDeterministic(rel plan.Rel, out []namedColumn, sorted bool) plan.Rel {
+	keys := make([]plan.Key, len(out))
+	for i, c := range out {
+		keys[i].Expr = b.unknownAsText(plan.ColumnRef(c.id, c.typ))
+	}
+	switch r := rel.(type) {
+	case *plan.Sort:
+		return &plan.Sort{Input: r.Input, Keys: slices.Concat(r.Keys, keys)}
+	case *plan.Project:
+		s, below := r.Input.(*plan.Sort)
+		switch {
+		case below && sorted: // sorted by an expression that is not in the result
+			return &plan.Project{Input: &plan.Sort{Input: s.Input, Keys: slices.Concat(s.Keys, keys)}, Columns: r.Columns}
+		case below: // the order is that of a subquery in FROM
+			return rel
+		}
+	}
+	return &plan.Sort{Input: rel, Keys: keys}
+}
+
+// refuseInto returns an error for an INTO, which only a statement by itself may have.
+func (b *binder) refuseInto(s *pgquery.SelectStmt) error {
+	if s.IntoClause != nil {
+		return sqlstate.New(sqlstate.SyntaxError, "SELECT ... INTO is not allowed here").At(b.positionOf(s.IntoClause.Rel.Location))
+	}
+	return nil
+}

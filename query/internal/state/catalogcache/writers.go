@@ -1,0 +1,155 @@
+package catalogcache
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus/account"
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
+	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
+	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/lock"
+)
+
+// CONCURRENTLY must not make new writers queue, so it takes no lock that conflicts with theirs. Instead it polls the nodes for their open
+// transactions, as all DDL does before meta.FormatLockModes. The wait only avoids errors: the version keys abort a writer that it has missed.
+
+const (
+	// writersSubject begins the subject of a poll. The IDs of the database and of the tables follow.
+	writersSubject = "writers "
+	// usersSubject is writersSubject for a poll that counts readers as open writers. It needs meta.FormatLockModes.
+	usersSubject = "users "
+	// maxPolledTables keeps the subject within the limit of an announcement.
+	maxPolledTables = 100
+	// writersPatience is how long DDL waits for a transaction that it may abort, and for a node's answer.
+	writersPatience = time.Second
+	// The pause between polls doubles up to maxPollPause.
+	firstPollPause, maxPollPause = time.Millisecond, 100 * time.Millisecond
+)
+
+// The answers to a poll. The highest of all nodes counts.
+const (
+	noWriter    hlc.Timestamp = iota
+	oldSnapshot               // a transaction would use the old definitions if it wrote to the tables
+	openWriter                // a transaction has written, and uses one of the tables
+)
+
+// AnswerPoll answers an announcement that asks for the transactions which began up to at. ok is false if the subject is another one.
+// databases returns the open databases with an ID.
+func (c *Cluster) AnswerPoll(subject string, at hlc.Timestamp, databases func(id uint32) []*Database) (answer hlc.Timestamp, ok bool) {
+	text, readers := strings.CutPrefix(subject, usersSubject)
+	text, ok = strings.CutPrefix(text, writersSubject)
+	ok = ok || readers
+	var ids []uint32
+	for field := range strings.FieldsSeq(text) {
+		if id, err := strconv.ParseUint(field, 16, 32); ok && err == nil {
+			ids = append(ids, uint32(id))
+		}
+	}
+	if len(ids) == 0 {
+		return noWriter, ok
+	}
+	var keys []string
+	for _, d := range databases(ids[0]) {
+		for _, id := range ids[1:] {
+			for t := range d.LastSchemaOrEmpty().TablesWith(schemaindex.ID.Number(id)) {
+				keys = append(keys, t.LockKey())
+				d.Locks.Gates.NoteChange(t.LockKey(), at) // a statement that locks the table after this poll must not use the old definition
+			}
+		}
+	}
+	for _, t := range c.runner.Client.OpenTransactions() {
+		switch {
+		case len(keys) == 0 || t.Session == 0:
+		case readers && lockwait.Users{Key: keys[0], Since: at, Readers: true}.Include(&t):
+			return openWriter, true
+		case !t.ReadOnly && t.Began <= at:
+			answer = max(answer, answerFor(&t, keys))
+		}
+	}
+	return answer, true
+}
+
+// answerFor returns the answer of a transaction to a poll for the tables with some lock keys.
+func answerFor(t *txn.OpenTransaction, keys []string) hlc.Timestamp {
+	writes := slices.ContainsFunc(t.Objects, func(l txn.ObjectLock) bool { return l.Mode == lock.Add })
+	// At READ COMMITTED a writer depends only on the tables that it writes.
+	depends := func(l txn.ObjectLock) bool {
+		return slices.Contains(keys, l.Key) && (l.Mode == lock.Add || t.KeepsSnapshot)
+	}
+	switch {
+	case writes && slices.ContainsFunc(t.Objects, depends):
+		return openWriter
+	case t.KeepsSnapshot:
+		return oldSnapshot
+	}
+	return noWriter
+}
+
+// AwaitWriters waits until the transactions have ended that are open now and write to a table. With oldSnapshots it also waits, for
+// writersPatience, for those that could still do so with their snapshot.
+func (d *Database) AwaitWriters(ctx context.Context, t *catalog.Table, oldSnapshots bool) error {
+	return d.awaitUsers(ctx, t, writersSubject, oldSnapshots)
+}
+
+// AwaitUsers is AwaitWriters that also waits for the transactions which hold the table for a query.
+func (d *Database) AwaitUsers(ctx context.Context, t *catalog.Table) error {
+	if !d.runner.SupportsFormat(meta.FormatLockModes) {
+		return d.AwaitWriters(ctx, t, false)
+	}
+	return d.awaitUsers(ctx, t, usersSubject, false)
+}
+
+func (d *Database) awaitUsers(ctx context.Context, t *catalog.Table, subject string, oldSnapshots bool) error {
+	at, err := d.runner.Now(ctx)
+	if err != nil {
+		return err
+	}
+	return lockwait.WatchUsers(ctx, lockwait.Users{Key: t.LockKey(), Since: at, Readers: subject == usersSubject}, func(ctx context.Context) error {
+		return d.pollWriters(ctx, subject, at, []uint32{t.ID}, func(answer hlc.Timestamp, patient bool) bool {
+			return answer == openWriter || answer == oldSnapshot && patient && oldSnapshots
+		})
+	})
+}
+
+// AwaitWritersBriefly waits at most writersPatience for the writers that a change of some tables aborts, in the formats without table
+// locks. tx makes the change, and must not have written rows.
+func (d *Database) AwaitWritersBriefly(ctx context.Context, tx *txn.Tx, tables []uint32) error {
+	if len(tables) == 0 || tx.Format() >= meta.FormatLockModes || tx.Format() < meta.FormatExactLeases { // older nodes answer no poll
+		return nil
+	}
+	at, err := d.runner.Now(ctx)
+	if err != nil {
+		return err
+	}
+	return d.pollWriters(ctx, writersSubject, at, tables, func(answer hlc.Timestamp, patient bool) bool { return answer == openWriter && patient })
+}
+
+// pollWriters polls all nodes for the transactions that have begun up to a timestamp, while waits is true for the answer.
+func (d *Database) pollWriters(ctx context.Context, subject string, at hlc.Timestamp, tables []uint32, waits func(answer hlc.Timestamp, patient bool) bool) error {
+	defer account.Begin(ctx).End(account.Locks)
+	began := time.Now()
+	subject += fmt.Sprintf("%x", d.Root().ID())
+	for _, id := range tables[:min(len(tables), maxPolledTables)] {
+		subject += fmt.Sprintf(" %x", id)
+	}
+	for pause := firstPollPause; ; pause = min(2*pause, maxPollPause) {
+		short, cancel := context.WithTimeout(ctx, writersPatience)
+		answer, _ := d.runner.Client.AnnounceSubject(short, subject, at) // the writers of a node that does not answer are aborted
+		if cancel(); !waits(answer, time.Since(began) < writersPatience) {
+			return ctx.Err()
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
