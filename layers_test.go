@@ -1,7 +1,6 @@
 package phantomdb_test
 
 import (
-	"cmp"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -10,11 +9,12 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 const module = "github.com/phantomdb/phantomdb"
@@ -66,49 +66,32 @@ var consensusPackages = []string{accountPackage, "consensus/internal/atomicptr",
 // internal ones. docs/internals/transactions.md describes them.
 var txnParts = []string{"txn/internal/tasks", "txn/internal/protocol", "txn/internal/clock", "txn/internal/server", "txn"}
 
-// queryTiers orders the packages of the SQL layer, the lowest first. Each may only import those of earlier tiers. The names are
-// relative to directory query, and to query/internal if they begin with "_". docs/internals/query.md describes the tiers.
-var queryTiers = [][]string{
-	{"_atomicptr", "_sorting", "_syncmap"},
-	// Data types and formats.
-	{"sqlstate", "_dictionary", "_interrupt", "_invariant", "_libm", "_lookup3", "_released", "_routine", "_schemaindex", "_scram", "_shortcut", "_stats", "_syntaxtree", "_timezone", "_timezone/generate", "_typeinfo"},
-	{"_archive", "_fuzzy", "_hstore", "_ltree", "_nesting", "_numeric", "_regex", "_spill", "_trigram"},
-	{"_extsort", "_jsonb", "_textsearch"},
-	{"value"},
-	{"batch", "parse", "_extension", "_jsonpath", "_partition"},
-	{"function", "row", "_plpgsql", "_virtualtable"},
-	{"_catalogedit", "_inverted", "_storedsql"},
-	{"_opclass"},
-	// The catalog, the planner and the executor, which need no node.
-	{"catalog"},
-	{"_boundsql", "_inheritance"},
-	{"mirror", "system"},
-	{"_plan"},
-	{"exec", "naive", "_binder"},
-	{"plan", "_pruning"},
-	// The parts of an engine and of a session.
-	{"_admission", "_lockwait", "_runner", "_settings"},
-	{"_acl", "_tablelock"},
-	{"_notify", "_sequence", "_sqlerror", "_syntax"},
-	{"_plexec"},
-	{"_advisory", "_catalogcache", "_rowwriter"},
-	{"_bulk", "_consistency", "_monitor", "_salvage"},
-	{"backup", "_analyze", "_forward"},
-	{"_ddl", "_rowsource"},
-	{"_cursor"},
-	// Engine and Session, and the protocol.
-	{"."},
-	{"pgwire"},
-	// Support for tests, which the database must not link.
-	{"corpus", "memory", "slt", "tpch", "_costs", "_differential", "_interleave", "_mutate", "_testnodes"},
-	{"random", "_answers", "_regress", "_unittests"},
+// A queryGroup is one stage of the SQL layer: a directory of query/internal, and the packages elsewhere that belong to it.
+type queryGroup struct {
+	name   string
+	others []string // relative to directory query
 }
 
-// queryTier returns the position of a package in queryTiers, -1 if it has none.
-func queryTier(dir string) int {
-	dir = regexp.MustCompile(`internal/[a-z]+/`).ReplaceAllString(dir, "internal/")
-	name := strings.Replace(cmp.Or(strings.TrimPrefix(strings.TrimPrefix(dir, "query"), "/"), "."), "internal/", "_", 1)
-	return slices.IndexFunc(queryTiers, func(tier []string) bool { return slices.Contains(tier, name) })
+// queryGroups orders the stages, the lowest first. A package may only import its own group and earlier ones. The doc.go of each directory
+// describes its packages.
+var queryGroups = []queryGroup{
+	{"base", []string{"sqlstate", "internal/libm"}},
+	{"types", []string{"value", "function", "batch", "row", "parse"}},
+	{"schema", []string{"catalog", "system", "mirror"}},
+	{"planner", []string{"exec", "naive", "plan"}},
+	{"state", nil},
+	{"statement", []string{"backup"}},
+	{"query", []string{"."}},
+	{"pgwire", []string{"pgwire"}},
+	{"sqltest", []string{"corpus", "memory", "random", "slt", "tpch", "internal/costs", "internal/unittests"}},
+}
+
+// queryGroupOf returns the position in queryGroups of a package's group, -1 if it has none.
+func queryGroupOf(dir string) int {
+	return slices.IndexFunc(queryGroups, func(g queryGroup) bool {
+		isListed := slices.ContainsFunc(g.others, func(other string) bool { return dir == path.Join("query", other) })
+		return isListed || strings.HasPrefix(dir+"/", "query/internal/"+g.name+"/")
+	})
 }
 
 // aboveFacade are packages that import the facade of their layer, instead of being imported by it.
@@ -132,7 +115,7 @@ func layerOf(dir string) (layer string, ok bool) {
 	case first == "consensus":
 		return "consensus", slices.Contains(consensusPackages, dir)
 	case first == "query":
-		return "query", queryTier(dir) >= 0
+		return "query", queryGroupOf(dir) >= 0
 	case slices.Contains(layers, first):
 		return first, true
 	default:
@@ -185,8 +168,8 @@ func forbidden(from, to string, r role) string {
 			return fmt.Sprintf("%s is below %s", from, to)
 		}
 	case a == b && upper == "query":
-		if r == code && queryTier(from) <= queryTier(to) { // a test may use the support packages
-			return fmt.Sprintf("%s is not in a higher tier than %s", from, to)
+		if own, other := queryGroupOf(from), queryGroupOf(to); r == code && own < other { // a test may use sqltest
+			return fmt.Sprintf("group %s is below %s", queryGroups[own].name, queryGroups[other].name)
 		}
 	case to != "txn" && slices.Index(txnParts, from) < slices.Index(txnParts, to):
 		return fmt.Sprintf("only the parts of txn above %s may use it", path.Base(to))
@@ -356,6 +339,16 @@ func TestLayers(t *testing.T) {
 	}
 }
 
+// The listing of a group, and its doc.go, show a newcomer where to look.
+func TestQueryGroupsDescribeTheirPackages(t *testing.T) {
+	for _, s := range parseTree(t) {
+		parts := strings.Split(s.dir, "/")
+		if len(parts) == 4 && s.name == "doc.go" && strings.HasPrefix(s.dir, "query/internal/") {
+			assert.Contains(t, read(t, path.Join(path.Dir(s.dir), "doc.go")), "//\t"+parts[3]+" ", "%s needs a line in its group's doc.go", s.dir)
+		}
+	}
+}
+
 // TestLayersReject checks that every rule can fail, on trees with one wrong file.
 func TestLayersReject(t *testing.T) {
 	imports := func(pkg string, dirs ...string) string {
@@ -382,11 +375,11 @@ func TestLayersReject(t *testing.T) {
 		{"clock to server", "txn/internal/clock/doc.go", imports("clock", "txn/internal/server"), "txn/internal/clock/doc.go: imports txn/internal/server: only the parts of txn above server may use it"},
 		{"protocol to clock", "txn/internal/protocol/doc.go", imports("protocol", "txn/internal/clock"), "txn/internal/protocol/doc.go: imports txn/internal/clock: only the parts of txn above clock may use it"},
 		{"saga to protocol", "txn/saga/doc.go", imports("saga", "txn/internal/protocol"), "txn/saga/doc.go: imports txn/internal/protocol: only the parts of txn above protocol may use it"},
-		{"binder to optimizer", "query/internal/planner/binder/doc.go", imports("binder", "query/internal/planner/plan", "query/catalog"), ""},
-		{"optimizer to binder", "query/internal/planner/plan/doc.go", imports("plan", "query/internal/planner/binder"), "query/internal/planner/plan/doc.go: imports query/internal/planner/binder: query/internal/planner/plan is not in a higher tier than query/internal/planner/binder"},
-		{"within a tier", "query/exec/doc.go", imports("exec", "query/internal/planner/binder"), "query/exec/doc.go: imports query/internal/planner/binder: query/exec is not in a higher tier than query/internal/planner/binder"},
-		{"part to session", "query/internal/statement/ddl/doc.go", imports("ddl", "query"), "query/internal/statement/ddl/doc.go: imports query: query/internal/statement/ddl is not in a higher tier than query"},
-		{"session to test support", "query/doc.go", imports("query", "query/random"), "query/doc.go: imports query/random: query is not in a higher tier than query/random"},
+		{"within a group and down", "query/internal/planner/binder/doc.go", imports("binder", "query/internal/planner/plan", "query/catalog"), ""},
+		{"public package up", "query/catalog/doc.go", imports("catalog", "query/exec"), "query/catalog/doc.go: imports query/exec: group schema is below planner"},
+		{"group up", "query/internal/state/acl/doc.go", imports("acl", "query/internal/statement/ddl"), "query/internal/state/acl/doc.go: imports query/internal/statement/ddl: group state is below statement"},
+		{"part to session", "query/internal/statement/ddl/doc.go", imports("ddl", "query"), "query/internal/statement/ddl/doc.go: imports query: group statement is below query"},
+		{"session to test support", "query/doc.go", imports("query", "query/random"), "query/doc.go: imports query/random: group query is below sqltest"},
 		{"new query package", "query/internal/extra/doc.go", imports("extra"), "query/internal/extra: is in no layer of the table"},
 		{"log to host", "consensus/raftlog/doc.go", imports("raftlog", "consensus"), "consensus/raftlog/doc.go: imports consensus: consensus/raftlog is below consensus"},
 		{"log to wire", "consensus/raftlog/doc.go", imports("raftlog", "consensus/transport"), "consensus/raftlog/doc.go: imports consensus/transport: consensus/raftlog is below consensus/transport"},

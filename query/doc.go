@@ -8,12 +8,16 @@
 // # From text to rows
 //
 //	parse     package parse reads the text; plans are cached by the text without its constants
-//	bind      internal/planner/binder resolves names and types in the schema that the transaction sees
+//	bind      internal/planner/binder resolves names and types in the schema that the transaction sees, and applies policies
 //	optimize  internal/planner/plan rewrites the query, orders joins, and distributes it over shards
 //	execute   package exec runs it: fragments on the nodes that have the rows, the rest here
+//	write     writeRows in dml_steps.go takes each changed row through triggers and checks to internal/statement/rowwriter
 //
-// Session.execute in statement_pipeline.go drives these steps, and docs/internals/query.md has a map of
-// the files and packages. Fragments need [Programs] on all nodes. All parts of a query read at the
+// Session.execute in statement_pipeline.go drives these steps. Statements without a plan begin in utility.go, and DDL continues in
+// internal/statement/ddl. The directories of internal are groups, each with a doc.go, and each imports only those after it here:
+// statement, state, planner, schema, types, base. docs/internals/query.md has a map of the files.
+//
+// Fragments need [Programs] on all nodes. All parts of a query read at the
 // timestamp of its transaction. A transaction that arrives at once runs wholly at the leaseholder of
 // its rows, unless SET statement_forwarding = off: see docs/internals/forwarding.md.
 //

@@ -1,0 +1,12 @@
+// Package sqltest is the group of packages that test the SQL layer. They may import all others, and the database links none of them.
+//
+//	testnodes     starts a cluster with transactions in one process
+//	answers       PostgreSQL's recorded answers to the scripts of query/testdata
+//	differential  compares random sessions, and the order of errors, between shortcuts, clusters and PostgreSQL
+//	interleave    runs the steps of several sessions in a given order
+//	regress       runs PostgreSQL's regression files
+//	mutate        derives the seeds of fuzz targets
+//
+// The public packages query/corpus, query/memory, query/random, query/slt and query/tpch belong to this group too. So do internal/unittests,
+// and internal/costs, whose directory is a part of its benchmarks' names.
+package sqltest
