@@ -53,7 +53,7 @@ func (w *testCluster) stages(b *testing.B, sql string) {
 	}
 	var partial, gather, all time.Duration
 	for range 5 {
-		r, err := w.engines[0].Session().Run(b.Context(), "explain (analyze, dist, format json) "+sql)
+		r, err := w.Engines[0].Session().Run(b.Context(), "explain (analyze, dist, format json) "+sql)
 		require.NoError(b, err)
 		var list [1]struct{ Plan operator }
 		require.NoError(b, json.Unmarshal([]byte(r.Rows[0][0].String()), &list))

@@ -32,7 +32,7 @@ func BenchmarkAnalysis(parent *testing.B) {
 			for i := 0; i < rows && yield("fact", []string{strconv.Itoa(i), strconv.Itoa(i * 7919 % 30), strconv.Itoa(i * 7919 % 5000)}); i++ {
 			}
 		})
-		_, err := w.engines[0].Session().Run(b.Context(), "analyze")
+		_, err := w.Engines[0].Session().Run(b.Context(), "analyze")
 		require.NoError(b, err)
 	})
 	for _, q := range []struct {
@@ -57,7 +57,7 @@ func BenchmarkAnalysis(parent *testing.B) {
 		{"lead-by-text", "select sum(p) from (select lead(few, 2) over (partition by name order by id) p from event) s", 1491027},
 	} {
 		parent.Run(harness.Name("query", q.name, "rows", rows), func(b *testing.B) {
-			s := testCluster(b).engines[0].Session()
+			s := testCluster(b).Engines[0].Session()
 			defer s.Close(b.Context())
 			harness.Run(b, harness.Spec{Warmup: untilColumns}, func(c *harness.Client) error {
 				_, err := s.Run(c.Context, q.sql)

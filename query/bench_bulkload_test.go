@@ -41,7 +41,7 @@ func BenchmarkBulkLoad(parent *testing.B) {
 		parent.Run(harness.Name("write", c.name, "rows", rows), func(b *testing.B) {
 			harness.Begin(b)
 			w := boot(b, 1, 1, func(o *txn.Options) { o.Store.MemTableBytes = 64 << 20 })
-			e, err := query.New(w.Node(1), w.clients[0], query.Options{Tended: true}) // so that statements do not remove old rows
+			e, err := query.New(w.Node(1), w.Clients[0], query.Options{Tended: true}) // so that statements do not remove old rows
 			require.NoError(b, err)
 			s := e.Session()
 			defer s.Close(b.Context())

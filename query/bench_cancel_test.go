@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -31,7 +31,7 @@ func BenchmarkCancel(b *testing.B) {
 			harness.Begin(b)
 			memory := exec.NewMemory(1 << 30)
 			var busy sync.RWMutex // read-locked by each fragment
-			w := boot(b, 4, shards, func(o *txn.Options) { o.Programs = query.ProgramsOf(memory) },
+			w := boot(b, 4, shards, func(o *txn.Options) { o.Programs = sqltest.ProgramsOf(memory) },
 				around(func(work func() ([]byte, error)) ([]byte, error) {
 					busy.RLock()
 					defer busy.RUnlock()
@@ -41,7 +41,7 @@ func BenchmarkCancel(b *testing.B) {
 				for i := 0; i < rows && yield("entry", []string{strconv.Itoa(i % keys), strconv.Itoa(i)}); i++ {
 				}
 			})
-			e := w.engines[0]
+			e := w.Engines[0]
 			harness.Events(b, harness.Spec{}, func(int) (harness.Event, error) {
 				ctx, cancel := context.WithCancel(b.Context())
 				defer cancel()

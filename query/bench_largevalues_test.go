@@ -43,7 +43,7 @@ func BenchmarkLarge(parent *testing.B) {
 				rowWise.Store(scan == "rows")
 				sessions := make([]*query.Session, harness.Clients())
 				for i := range sessions {
-					sessions[i] = w.engines[i%len(w.engines)].Session()
+					sessions[i] = w.Engines[i%len(w.Engines)].Session()
 					defer sessions[i].Close(b.Context())
 				}
 				harness.Run(b, harness.Spec{Clients: len(sessions), Warmup: untilColumns}, func(c *harness.Client) error {

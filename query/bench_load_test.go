@@ -17,7 +17,7 @@ import (
 // load creates tables, fills each with one COPY, and analyzes them. INSERTs would take longer than the measurements.
 func (w *testCluster) load(b *testing.B, tables []string, rows iter.Seq2[string, []string]) {
 	b.Helper()
-	s := w.engines[0].Session()
+	s := w.Engines[0].Session()
 	for _, sql := range tables {
 		_, err := s.Run(b.Context(), sql)
 		require.NoError(b, err, sql)
@@ -44,7 +44,7 @@ func (w *testCluster) fill(b testing.TB, table string, n int, row func(i int) st
 
 func (w *testCluster) copyRows(b testing.TB, table string, rows iter.Seq[[]string]) {
 	b.Helper()
-	s := w.engines[0].Session()
+	s := w.Engines[0].Session()
 	defer s.Close(b.Context())
 	require.NoError(b, s.RunAll(b.Context(), "copy "+table+" from stdin with (freeze)", func(r *query.Result) (err error) {
 		defer func() { err = errors.Join(err, r.Copy.Close()) }()

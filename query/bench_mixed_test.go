@@ -35,12 +35,12 @@ func BenchmarkMixed(b *testing.B) {
 				ctx, cancel := context.WithCancel(b.Context())
 				defer cancel()
 				for i := range writers {
-					s, rng := w.engines[i%len(w.engines)].Session(), rand.New(rand.NewPCG(harness.Seed(), uint64(i)))
+					s, rng := w.Engines[i%len(w.Engines)].Session(), rand.New(rand.NewPCG(harness.Seed(), uint64(i)))
 					work.Go(func() { transfers(ctx, b, s, rng, accounts, &moved) })
 				}
 				var list []*query.Session
 				for i := range readers {
-					list = append(list, w.engines[i%len(w.engines)].Session())
+					list = append(list, w.Engines[i%len(w.Engines)].Session())
 				}
 				var sums atomic.Int64
 				var before int64

@@ -30,7 +30,7 @@ func BenchmarkParallel(parent *testing.B) {
 		}))
 	for _, workers := range harness.Points([]int{4}, []int{1, 2, 4, 8}) {
 		parent.Run(harness.Name("workers", workers), func(b *testing.B) {
-			sql, s := corpus.Queries(b, "testdata/tpch.sql")[0], loaded(b).engines[0].Session()
+			sql, s := corpus.Queries(b, "testdata/tpch.sql")[0], loaded(b).Engines[0].Session()
 			slots := make(chan struct{}, workers)
 			free.Store(&slots)
 			harness.Run(b, harness.Spec{Warmup: untilColumns}, func(c *harness.Client) error {

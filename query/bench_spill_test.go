@@ -22,9 +22,9 @@ func BenchmarkSpill(b *testing.B) {
 	for _, limit := range harness.Points([]int{256 << 10}, []int{256 << 10, 64 << 20}) {
 		b.Run(harness.Name("limit", limit, "rows", orders()), func(b *testing.B) {
 			w := bootBench(b, 3, 3)
-			e, err := query.New(w.Node(1), w.clients[0], query.Options{StatementBytes: int64(limit), TempDir: b.TempDir()})
+			e, err := query.New(w.Node(1), w.Clients[0], query.Options{StatementBytes: int64(limit), TempDir: b.TempDir()})
 			require.NoError(b, err)
-			w.engines = []*query.Engine{e}
+			w.Engines = []*query.Engine{e}
 			w.measure(b, harness.Spec{Clients: 1}, &benchQuery{"spill", sql, func(*rand.Rand) []value.Value { return nil }})
 			b.ReportMetric(float64(w.written(b, sql)), "spilled-B/op")
 		})
@@ -34,7 +34,7 @@ func BenchmarkSpill(b *testing.B) {
 // written is how many bytes a statement spills to disk.
 func (w *testCluster) written(b *testing.B, sql string) (total int) {
 	b.Helper()
-	s := w.engines[0].Session()
+	s := w.Engines[0].Session()
 	defer s.Close(b.Context())
 	r, err := s.Run(b.Context(), "explain analyze "+sql)
 	require.NoError(b, err)

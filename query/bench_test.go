@@ -37,7 +37,7 @@ func (w *testCluster) tables(b testing.TB) {
 		`create table orders (c_id int not null, o_id bigint not null, item_id int not null, d int not null, amount bigint not null,
 			status smallint not null, primary key (c_id, o_id)) shard by hash (c_id)`,
 	} {
-		_, err := w.engines[0].Session().Run(b.Context(), sql)
+		_, err := w.Engines[0].Session().Run(b.Context(), sql)
 		require.NoError(b, err, sql)
 	}
 }
@@ -65,12 +65,12 @@ func (w *testCluster) shop(b testing.TB) {
 // analyze runs ANALYZE, and loads the statistics on all nodes.
 func (w *testCluster) analyze(b testing.TB) {
 	b.Helper()
-	_, err := w.engines[0].Session().Run(b.Context(), "analyze")
+	_, err := w.Engines[0].Session().Run(b.Context(), "analyze")
 	require.NoError(b, err)
-	for _, e := range w.engines {
+	for _, e := range w.Engines {
 		_, err := e.Session().Run(b.Context(), "select from orders limit 0") // it has to know the table first
 		require.NoError(b, err)
-		e.AdoptStatistics(w.engines[0])
+		e.AdoptStatistics(w.Engines[0])
 		require.NotNil(b, e.Statistics(b.Context(), "orders"))
 	}
 }
@@ -126,7 +126,7 @@ func (w *testCluster) measure(b *testing.B, s harness.Spec, list ...*benchQuery)
 	b.Helper()
 	sessions := make([]*query.Session, max(s.Clients, 1))
 	for i := range sessions {
-		sessions[i] = w.engines[i%len(w.engines)].Session()
+		sessions[i] = w.Engines[i%len(w.Engines)].Session()
 		defer sessions[i].Close(b.Context())
 		for _, sql := range w.settings {
 			_, err := sessions[i].Run(b.Context(), sql)
@@ -182,7 +182,7 @@ func BenchmarkExecute(parent *testing.B) {
 func BenchmarkJoin(parent *testing.B) {
 	testCluster := shared(parent, 20, 20, func(b *testing.B, w *testCluster) {
 		w.shop(b)
-		_, err := w.engines[0].Session().Run(b.Context(), "create table parcel (o_id bigint primary key, place text not null, weight int not null)")
+		_, err := w.Engines[0].Session().Run(b.Context(), "create table parcel (o_id bigint primary key, place text not null, weight int not null)")
 		require.NoError(b, err)
 		w.fill(b, "parcel", orders(), func(i int) string { return fmt.Sprintf("%d,P%d,%d", i, i%97, i*31%100) })
 		w.analyze(b)
@@ -231,7 +231,7 @@ func benchmarkMix(b *testing.B, newMix func(testing.TB) (load.Mix, []*benchQuery
 // measure planning.
 func (w *testCluster) cachePlans(b *testing.B, list []*benchQuery) {
 	rng := rand.New(rand.NewPCG(harness.Seed(), 3))
-	for _, e := range w.engines {
+	for _, e := range w.Engines {
 		s := e.Session()
 		for _, q := range slices.Repeat(list, 3) {
 			_, err := s.Run(b.Context(), q.sql, q.args(rng)...)
@@ -281,7 +281,7 @@ func BenchmarkPlan(parent *testing.B) {
 			return w
 		}
 		for _, sql := range tpch.Tables {
-			_, err := w.engines[0].Session().Run(b.Context(), sql)
+			_, err := w.Engines[0].Session().Run(b.Context(), sql)
 			require.NoError(b, err)
 		}
 		return w
@@ -297,7 +297,7 @@ func BenchmarkPlan(parent *testing.B) {
 		}
 		for _, cache := range harness.Points(caches, []string{"cold", "hit"}) {
 			parent.Run(harness.Name("query", name, "cache", cache), func(b *testing.B) {
-				s := tables(b, name == "tpch").engines[0].Session()
+				s := tables(b, name == "tpch").Engines[0].Session()
 				args := make([]value.Value, strings.Count(list[0], "$"))
 				for i := range args {
 					args[i] = integer(i)

@@ -70,7 +70,7 @@ func BenchmarkTPCH(parent *testing.B) {
 	testCluster := shared(parent, 3, 3, func(b *testing.B, w *testCluster) { w.load(b, tpch.Tables, tpch.Rows(scale, seedTPCH)) })
 	for _, i := range harness.Points([]int{1, 21}, all) {
 		parent.Run(harness.Name("query", i, "scale", scale), func(b *testing.B) {
-			s := testCluster(b).engines[0].Session()
+			s := testCluster(b).Engines[0].Session()
 			harness.Run(b, harness.Spec{Warmup: untilColumns}, func(c *harness.Client) error {
 				_, err := s.Run(c.Context, queries[i-1])
 				return err

@@ -42,7 +42,7 @@ func startTwin(tb testing.TB) (harness.Spec, func(*harness.Client) error) {
 	view, _ := w.Node(1).View()
 	require.Len(tb, view.Shards(), 1+len(shards), "the tables must use the shards that were created for them")
 	sessions := make([]*query.Session, twin.Nodes)
-	for i, e := range w.engines {
+	for i, e := range w.Engines {
 		s := e.Session()
 		tb.Cleanup(func() { s.Close(context.WithoutCancel(tb.Context())) })
 		sessions[w.Node(i+1).ID()-1] = s

@@ -12,7 +12,7 @@ import (
 // The checks of a COPY see the session, also in a bulk load. Its index entries and generated columns do not.
 func TestCopyChecksSeeSession(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create function utc_hour(t timestamptz) returns int immutable language plpgsql as 'begin return extract(hour from t); end'", nil},

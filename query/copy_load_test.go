@@ -19,8 +19,8 @@ import (
 func TestLoadOfTableWithIndexes(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
-		w.engines[0].KeepSorted(100 << 10)
-		s := w.engines[0].Session()
+		w.Engines[0].KeepSorted(100 << 10)
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		const shuffled = "insert into t select i * 7919 % 5003, 'Mail' || i, i % 10, nullif(i % 2, 0) * i from generate_series(0, 5002) i"
 		play(t, s, []step{
@@ -54,7 +54,7 @@ func TestLoadOfTableWithIndexes(t *testing.T) {
 // A duplicate is found if the first of the two rows was written before the input lost its order, or has a large value.
 func TestLoadFindsDuplicateOfWrittenRow(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		const ordered = "insert into t select i, repeat('x', 300) from generate_series(1, 9000) i union all select "
 		play(t, s, []step{
@@ -68,7 +68,7 @@ func TestLoadFindsDuplicateOfWrittenRow(t *testing.T) {
 // Statements that write all rows of a table under a new ID keep its OID, which drivers and ORMs cache.
 func TestRewritesKeepOID(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{{"create table t (a int)", nil}, {"create table before as select 't'::regclass::oid o", nil}})
 		for _, sql := range []string{
@@ -96,7 +96,7 @@ func copyBeside(t *testing.T, s *query.Session, sql string, other *query.Session
 // A load does not end in another table that has taken the name of its own. That table would get the OID of the first.
 func TestLoadOfReplacedTable(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := bootWithoutTableLocks(t, 1, 1).engines[0]
+		e := bootWithoutTableLocks(t, 1, 1).Engines[0]
 		s, other := e.Session(), e.Session()
 		defer s.Close(t.Context())
 		defer other.Close(t.Context())
@@ -111,7 +111,7 @@ func TestLoadOfReplacedTable(t *testing.T) {
 // COPY WITH (FREEZE) writes the entries of an index that was created after it had encoded rows.
 func TestFrozenRowsGetEntriesOfNewIndex(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := bootWithoutTableLocks(t, 1, 1).engines[0]
+		e := bootWithoutTableLocks(t, 1, 1).Engines[0]
 		s, other := e.Session(), e.Session()
 		defer s.Close(t.Context())
 		defer other.Close(t.Context())

@@ -15,7 +15,7 @@ import (
 func TestCanceledLoad(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		play(t, s, []step{{"create table t (a int)", nil}})
 		ctx, cancel := context.WithCancel(t.Context())
 		err := s.RunAll(ctx, "copy t from stdin with (freeze)", func(r *query.Result) error {

@@ -28,7 +28,7 @@ func bootAnalyzed(t *testing.T, format uint64) (e *query.Engine, analyze func() 
 		if format < 3 {
 			delete(o.Programs, "query.fingerprint")
 		}
-	}).engines[0]
+	}).Engines[0]
 	return e, func() (*catalog.Statistics, bool) {
 		scans.Store(0)
 		play(t, e.Session(), []step{{"analyze t", nil}})

@@ -47,7 +47,7 @@ func compareScripts(t *testing.T, isChosen func(name string) bool) {
 			if f.Name == "mergetriggers" { // it shows the order in which rows are read
 				shards = 0
 			}
-			s := boot(t, 3, shards).sessions(t)[i%3]
+			s := boot(t, 3, shards).Sessions(t)[i%3]
 			f.Compare(t, func(sql string) ([][]value.Value, error) {
 				r, err := s.Run(t.Context(), sql)
 				if err != nil {

@@ -14,13 +14,14 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn/testdata/reads"
 )
 
 // createDocuments creates a table whose rows have a large value of each kind.
 func createDocuments(t *testing.T, s *query.Session, rows, words int) {
-	runEach(t, s, "create table docs (id int primary key, views int not null, tag int, body text, data bytea, j json, b jsonb, list text[], words tsvector)",
+	sqltest.RunEach(t, s, "create table docs (id int primary key, views int not null, tag int, body text, data bytea, j json, b jsonb, list text[], words tsvector)",
 		"create index on docs (tag)", "create table picks (id int)", "insert into picks values (1), (2), (2), (3)",
 		fmt.Sprintf(`insert into docs select id, 0, id, a::text, convert_to(a::text, 'utf8'), to_json(a), to_jsonb(a), a, array_to_string(a[:99], ' ')::tsvector
 			from generate_series(1, %d) id, lateral (select array_agg(md5((id * n)::text)) a from generate_series(1, %d) n) l`, rows, words))
@@ -29,8 +30,8 @@ func createDocuments(t *testing.T, s *query.Session, rows, words int) {
 func TestChangesDoNotReadCarriedValues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // not parallel: it counts the allocations of the process
 		const words = 10_000
-		w := boot(t, 1, 0, defaultMemTable)
-		s := streamingSession(t, w.engines[0])
+		w := boot(t, 1, 0, sqltest.DefaultMemTable)
+		s := streamingSession(t, w.Engines[0])
 		createDocuments(t, s, 3, words)
 		for _, sql := range []string{
 			"update docs set views = views + 1",
@@ -44,7 +45,7 @@ func TestChangesDoNotReadCarriedValues(t *testing.T) {
 			for range 3 {
 				var before, after runtime.MemStats
 				runtime.ReadMemStats(&before)
-				runEach(t, s, "begin", sql, "rollback")
+				sqltest.RunEach(t, s, "begin", sql, "rollback")
 				runtime.ReadMemStats(&after)
 				least = min(least, after.TotalAlloc-before.TotalAlloc)
 			}
@@ -56,8 +57,8 @@ func TestChangesDoNotReadCarriedValues(t *testing.T) {
 func TestCarriedValuesKeepResults(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const rows, digest = 70, "select md5(string_agg(concat(body, data, j, b, list, words), '' order by id)) from docs"
-		w := boot(t, 3, 3, defaultMemTable)
-		s := streamingSession(t, w.engines[1])
+		w := boot(t, 3, 3, sqltest.DefaultMemTable)
+		s := streamingSession(t, w.Engines[1])
 		createDocuments(t, s, rows, 99)
 		one := func(sql string) string { return run(t, s, sql).Rows[0][0].String() }
 		want, body := one(digest), one("select body from docs where id = 2")
@@ -75,7 +76,7 @@ func TestCarriedValuesKeepResults(t *testing.T) {
 			{"create index on docs (views) where body like '{%'", "update docs set views = 1", "views = 1 and body like '{%'"},
 			{"create view long as select * from docs where length(body) > 100 with check option", "update long set views = 1", "views = 1"},
 		} {
-			runEach(t, s, "begin", c.setUp, c.change)
+			sqltest.RunEach(t, s, "begin", c.setUp, c.change)
 			require.Equal(t, want, one(digest), c)
 			require.Equal(t, fmt.Sprint(rows), one("select count(*) from docs where "+c.check), c)
 			run(t, s, "rollback")
@@ -92,7 +93,7 @@ func TestCarriedValuesKeepResults(t *testing.T) {
 
 		// A short value with the form of a reference stays what it is.
 		imitation := `\x` + strings.Repeat("01", 16) + "00100000f741545400000000"
-		runEach(t, s, "update docs set data = '"+imitation+"' where id = 2", "update docs set views = 3")
+		sqltest.RunEach(t, s, "update docs set data = '"+imitation+"' where id = 2", "update docs set views = 3")
 		require.Equal(t, imitation, one("select data from docs where id = 2"))
 		require.Equal(t, body, one("delete from docs where id = 2 returning body"))
 		run(t, s, "delete from docs")
@@ -102,12 +103,12 @@ func TestCarriedValuesKeepResults(t *testing.T) {
 
 func TestSelectiveChangeKeepsCachedColumns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // not parallel: it counts the reads of the process
-		s := streamingSession(t, boot(t, 1, 0, defaultMemTable).engines[0])
+		s := streamingSession(t, boot(t, 1, 0, sqltest.DefaultMemTable).Engines[0])
 		const change = "update docs set views = 1 where tag = 4000"
-		runEach(t, s, "create table docs (id int primary key, tag int, views int, body text)",
+		sqltest.RunEach(t, s, "create table docs (id int primary key, tag int, views int, body text)",
 			"insert into docs select n, n, 0, repeat('x', case when n < 9 then 3000 else 1 end) from generate_series(1, 5000) n")
 		time.Sleep(time.Second) // until the writes of the INSERT are resolved, which mirrors wait for
-		runEach(t, s, change, change)
+		sqltest.RunEach(t, s, change, change)
 		before := reads.Total().Keys
 		run(t, s, change)
 		require.Less(t, reads.Total().Keys-before, int64(100))

@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -20,7 +21,7 @@ import (
 // bootSmall is a cluster and an engine that spills the changed rows of a statement early.
 func bootSmall(t *testing.T) (*testCluster, *query.Engine) {
 	t.Helper()
-	w := boot(t, 3, 4, defaultMemTable)
+	w := boot(t, 3, 4, sqltest.DefaultMemTable)
 	c, err := txn.NewClient(w.Node(1), w.Participants[0], txn.ClientOptions{Level: txn.Serializable, MaxBytes: 1 << 20})
 	require.NoError(t, err)
 	e, err := query.New(w.Node(1), c, query.Options{Buckets: 4})
@@ -109,7 +110,7 @@ func TestLargeChangeBesideOthers(t *testing.T) {
 		written := make([]int, 3)
 		for i := range written {
 			work.Go(func() {
-				other := w.engines[i].Session()
+				other := w.Engines[i].Session()
 				for n := i; ctx.Err() == nil; n += 97 {
 					if _, err := other.Run(t.Context(), fmt.Sprintf("update t set v = v + 1 where id = %d", n%4096)); err == nil {
 						written[i]++

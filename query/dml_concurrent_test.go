@@ -50,7 +50,7 @@ func TestDetachOutdatesReferences(t *testing.T) {
 
 func partitionsAndExclusions(t *testing.T) (a, b *query.Session) {
 	w := boot(t, 2, 0)
-	a, b = w.engines[0].Session(), w.engines[1].Session()
+	a, b = w.Engines[0].Session(), w.Engines[1].Session()
 	play(t, a, []step{
 		{"create table p (id int, k int, primary key (id, k)) partition by list (k)", nil}, {"create table p1 partition of p for values in (1)", nil},
 		{"create table p2 partition of p for values in (2)", nil}, {"insert into p values (1, 1)", nil},
@@ -66,7 +66,7 @@ func TestReinsertAfterWaitingForDelete(t *testing.T) {
 		"insert into t values (2, 7) on conflict (id) do update set id = 1",
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			e := boot(t, 1, 1).engines[0]
+			e := boot(t, 1, 1).Engines[0]
 			a, b := e.Session(), e.Session()
 			play(t, a, []step{
 				{"create table t (id int primary key, v int)", nil}, {"create index on t (v)", nil}, {"insert into t values (1, 7), (2, 7)", nil},

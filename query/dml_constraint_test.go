@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -24,7 +25,7 @@ import (
 func TestConstraintErrors(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table p (id int primary key, a int, b text, unique (a, b))", nil},
@@ -91,8 +92,8 @@ func TestCopyChecksConstraints(t *testing.T) {
 	slowtest.MarkLong(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		const rows, wrong = 9_000, 8_500 // more than one batch
-		w := boot(t, 2, 2, defaultMemTable)
-		s := w.engines[0].Session()
+		w := boot(t, 2, 2, sqltest.DefaultMemTable)
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{{"create table p (id int primary key)", nil}})
 		load := func(sql string, bad int) error {
@@ -135,7 +136,7 @@ func TestCopyChecksConstraints(t *testing.T) {
 func TestAddConstraintWithConcurrentWriters(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 2)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		for i, c := range []struct{ add, wrong string }{
 			{"add constraint added check (a > 0)", "select from t where a <= 0"},
@@ -149,7 +150,7 @@ func TestAddConstraintWithConcurrentWriters(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			for n := range 3 {
 				work.Go(func() {
-					s := w.engines[n].Session()
+					s := w.Engines[n].Session()
 					defer s.Close(context.WithoutCancel(ctx))
 					for k := 0; ctx.Err() == nil; k++ {
 						_, err := s.Run(ctx, fmt.Sprintf("insert into t (a) values (%d)", 99-k%100)) // 0 is wrong
@@ -185,7 +186,7 @@ func TestAddConstraintWithConcurrentWriters(t *testing.T) {
 func TestConstraintsAndSchemasNeedFormat(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWith(t, 1, 0, func(o *cluster.Options) { o.Format = meta.FirstFormat })
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table p (id int primary key)", nil},
@@ -211,7 +212,7 @@ func TestConstraintsAndSchemasNeedFormat(t *testing.T) {
 
 func TestEmptyCopyFiresStatementTriggers(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table t (a int)", nil},
@@ -230,7 +231,7 @@ func TestEmptyCopyFiresStatementTriggers(t *testing.T) {
 
 func TestValidationFollowsRenamedTable(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{{"create table t (a int)", nil}, {"alter table t add constraint c check (a > 0) not valid", nil}, {"select from t", []string{}}})
 		finish := s.BeginValidation("t")

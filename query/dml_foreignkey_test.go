@@ -17,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest/testnodes"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -25,13 +26,13 @@ import (
 // level a row remains that refers to nothing. Each key is removed only once, so that nothing hides such a row.
 func TestForeignKeysUnderConcurrency(t *testing.T) {
 	t.Parallel()
-	keys := rounds(30, 60)
+	keys := sqltest.Rounds(30, 60)
 	seed := harness.Seed()
 	t.Logf("seed %d (PHANTOM_SEED)", seed)
 	for n, level := range []string{"read committed", "repeatable read", "serializable"} {
 		virtualtime.Run(t, level, func(t *testing.T) {
 			w := boot(t, 3, 2)
-			s := w.engines[0].Session()
+			s := w.Engines[0].Session()
 			defer s.Close(t.Context())
 			play(t, s, []step{
 				{"create table p (id int primary key, u int unique)", nil},
@@ -45,7 +46,7 @@ func TestForeignKeysUnderConcurrency(t *testing.T) {
 			var inserted, removed atomic.Int64
 			sessions := make([]*query.Session, 6)
 			for i := range sessions {
-				sessions[i] = w.engines[i%3].Session()
+				sessions[i] = w.Engines[i%3].Session()
 				defer sessions[i].Close(t.Context())
 			}
 			rng := rand.New(rand.NewPCG(seed, uint64(n)))
@@ -107,7 +108,7 @@ func transact(t *testing.T, s *query.Session, level string, list ...string) bool
 func TestForeignKeyConflicts(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWithoutTableLocks(t, 2, 2)
-		s, other := w.engines[0].Session(), w.engines[1].Session()
+		s, other := w.Engines[0].Session(), w.Engines[1].Session()
 		defer s.Close(t.Context())
 		defer other.Close(t.Context())
 		id := 0
@@ -152,7 +153,7 @@ func TestForeignKeyConflicts(t *testing.T) {
 func TestForeignKeysWithinStatement(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table p (id int primary key)", nil},
@@ -168,7 +169,7 @@ func TestForeignKeysWithinStatement(t *testing.T) {
 // ON UPDATE CASCADE runs one statement for 4,096 keys. Rows must not move twice where a cycle of keys meets that boundary.
 func TestCascadeOfKeysInCycles(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		play(t, boot(t, 1, 1).engines[0].Session(), []step{
+		play(t, boot(t, 1, 1).Engines[0].Session(), []step{
 			{"create table p (id int primary key)", nil},
 			{"create table c (was int primary key, p int references p on update cascade)", nil},
 			{"insert into p select generate_series(0, 4097)", nil},

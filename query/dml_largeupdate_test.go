@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -23,9 +24,9 @@ func TestLargeUpdatesAreAtomic(t *testing.T) {
 	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		const rows = 9_000
-		updates := rounds(2, 5)
-		w := boot(t, 3, 2, defaultMemTable)
-		s := w.engines[0].Session()
+		updates := sqltest.Rounds(2, 5)
+		w := boot(t, 3, 2, sqltest.DefaultMemTable)
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table t (a int primary key, b int, c int)", nil},
@@ -41,7 +42,7 @@ func TestLargeUpdatesAreAtomic(t *testing.T) {
 		retried := func(err error) bool {
 			return ctx.Err() != nil || assert.Equal(t, sqlstate.SerializationFailure, sqlstate.Of(err), "%v", err)
 		}
-		for i, e := range w.engines {
+		for i, e := range w.Engines {
 			work.Go(func() { // reads
 				s, rng, last := e.Session(), rand.New(rand.NewPCG(seed, uint64(i))), int64(0)
 				defer s.Close(context.WithoutCancel(ctx))
@@ -62,7 +63,7 @@ func TestLargeUpdatesAreAtomic(t *testing.T) {
 					}
 					last = low
 					reads.Add(1)
-					pause(rng)
+					sqltest.Pause(rng)
 				}
 			})
 			work.Go(func() { // writes single rows
@@ -72,7 +73,7 @@ func TestLargeUpdatesAreAtomic(t *testing.T) {
 					if _, err := s.Run(ctx, fmt.Sprintf("update t set c = c + 1 where a = %d", rows+rng.IntN(1000))); err != nil && !retried(err) {
 						return
 					}
-					pause(rng)
+					sqltest.Pause(rng)
 				}
 			})
 		}
@@ -101,7 +102,7 @@ func TestLargeUpdateWithConcurrentWriters(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const rows = 1_000
 		w := boot(t, 1, 1)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table t (a int primary key, b int, c int)", nil},
@@ -113,7 +114,7 @@ func TestLargeUpdateWithConcurrentWriters(t *testing.T) {
 		var written atomic.Int64
 		for i := range 4 {
 			work.Go(func() {
-				s, rng := w.engines[0].Session(), rand.New(rand.NewPCG(harness.Seed(), uint64(i)))
+				s, rng := w.Engines[0].Session(), rand.New(rand.NewPCG(harness.Seed(), uint64(i)))
 				defer s.Close(context.WithoutCancel(ctx))
 				for ctx.Err() == nil {
 					_, err := s.Run(ctx, fmt.Sprintf("update t set c = c + 1 where a = %d", 1+rng.IntN(rows)))

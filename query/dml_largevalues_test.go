@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -21,7 +22,7 @@ import (
 // pieces is how many pieces of large values there are in all tables.
 func (w *testCluster) pieces(t *testing.T) (n int) {
 	t.Helper()
-	require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
+	require.NoError(t, w.Clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 		n = 0
 		for from := catalog.Prefix; from != ""; {
 			rows, next, err := tx.ScanWithAttachments(t.Context(), from, catalog.Prefix+"\xff", 0)
@@ -60,8 +61,8 @@ func letters(n int) string {
 func TestLargeValues(t *testing.T) {
 	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 3, 3, defaultMemTable)
-		s := w.engines[0].Session()
+		w := boot(t, 3, 3, sqltest.DefaultMemTable)
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		run := func(sql string, args ...value.Value) *query.Result {
 			t.Helper()
@@ -140,8 +141,8 @@ func TestLargeValues(t *testing.T) {
 func TestValueOf17MiB(t *testing.T) {
 	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 1, 1, defaultMemTable)
-		s := w.engines[0].Session()
+		w := boot(t, 1, 1, sqltest.DefaultMemTable)
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		_, err := s.Run(t.Context(), "create table t (a int primary key, b text)")
 		require.NoError(t, err)
@@ -163,7 +164,7 @@ func TestValueOf17MiB(t *testing.T) {
 func TestLargeValuesOfDroppedColumn(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 1)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		for i, v := range []string{"to_json(repeat('x', 300000))", "to_jsonb(repeat('x', 300000))", "array[repeat('x', 300000)]"} {
 			run(t, s, fmt.Sprintf("create table t%d (a int primary key, b %s)", i, []string{"json", "jsonb", "text[]"}[i]))
@@ -178,8 +179,8 @@ func TestLargeValuesOfDroppedColumn(t *testing.T) {
 // An UPDATE of a unique column remembers the large values of only so many rows, and writes the others again.
 func TestManyLargeValuesSurviveChangedKeys(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 1, 1, defaultMemTable)
-		s := w.engines[0].Session()
+		w := boot(t, 1, 1, sqltest.DefaultMemTable)
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		run(t, s, "create table t (id int primary key, u int unique, body text)")
 		run(t, s, "insert into t select i, i, repeat(md5(i::text), 65) from generate_series(1, 6000) i")

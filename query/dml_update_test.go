@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -19,8 +20,8 @@ import (
 func (w *testCluster) entriesAsWritten(t testing.TB) {
 	t.Helper()
 	ctx := t.Context()
-	require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
-		return eachRow(ctx, tx, func(table *catalog.Table, values []value.Value) error {
+	require.NoError(t, w.Clients[0].Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
+		return sqltest.EachRow(ctx, tx, func(table *catalog.Table, values []value.Value) error {
 			for i, e := range table.Entries(values) {
 				b, there, err := tx.Get(ctx, e.Key)
 				if err != nil {
@@ -38,7 +39,7 @@ func (w *testCluster) entriesAsWritten(t testing.TB) {
 func TestUpdatesKeepEntries(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 3)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		rng := rand.New(rand.NewPCG(5, 5))
 		play(t, s, []step{
@@ -57,7 +58,7 @@ func TestUpdatesKeepEntries(t *testing.T) {
 			"e": {"e", "e + 1", "1", "null"},
 		}
 		failed, changed := 0, 0
-		for i := range rounds(slowtest.Rounds(60, 180), 600) {
+		for i := range sqltest.Rounds(slowtest.Rounds(60, 180), 600) {
 			table := []string{"p", "h", "q"}[i%3]
 			if i%60 < 3 {
 				play(t, s, []step{{"delete from " + table, nil},
@@ -108,11 +109,11 @@ func TestUpdatesKeepEntries(t *testing.T) {
 			changed++
 			require.Equal(t, want, rows(run(t, s, fmt.Sprintf("select a, b, c, d, e from %s order by a::text, b::text, c::text, d, e", table))), sql)
 			if i%5 == 0 {
-				w.kept(t)
+				w.CheckKeys(t)
 				w.entriesAsWritten(t)
 			}
 		}
-		w.kept(t)
+		w.CheckKeys(t)
 		w.entriesAsWritten(t)
 		t.Log(failed, changed)
 	})
@@ -121,7 +122,7 @@ func TestUpdatesKeepEntries(t *testing.T) {
 // RETURNING may call functions with effects, also in a statement without triggers or procedures.
 func TestReturningCallsSessionFunctions(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		play(t, boot(t, 1, 0).engines[0].Session(), []step{
+		play(t, boot(t, 1, 0).Engines[0].Session(), []step{
 			{"create table t (id int primary key, n int)", nil},
 			{"create sequence s", nil},
 			{"insert into t values (10, 20), (30, 40) returning n, nextval('s')", []string{"20|1", "40|2"}},

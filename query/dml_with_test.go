@@ -11,7 +11,7 @@ import (
 // A cursor that would change rows is refused, and changes nothing.
 func TestCursorWithChanges(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		run := func(sql string) error {
 			_, err := s.Run(t.Context(), sql)
 			return err

@@ -15,7 +15,7 @@ import (
 func TestDriver(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 2)
-		db := w.engines[1].DB()
+		db := w.Engines[1].DB()
 		defer db.Close()
 		ctx := t.Context()
 		exec := func(text string, args ...any) int64 {

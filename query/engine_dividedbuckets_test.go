@@ -16,27 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/random"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/txn"
 )
-
-// splitAnywhere splits at some of the stored rows, index entries and pieces of large values.
-func (w *testCluster) splitAnywhere(t *testing.T, r *rand.Rand, splits int) {
-	var stored []txn.Row
-	require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) (err error) {
-		for _, part := range w.Node(1).Parts(meta.Span{Start: catalog.Prefix}) {
-			rows, err := tx.Scan(t.Context(), part.Span.Start, part.Span.End, 0)
-			if stored = append(stored, rows...); err != nil {
-				return err
-			}
-		}
-		return nil
-	}))
-	for i := 0; i < splits && len(stored) > 0; i++ {
-		key := stored[r.IntN(len(stored))].Key
-		_, err := w.Node(1).Split(t.Context(), key[:len(key)-r.IntN(2)])
-		require.NoError(t, err)
-	}
-}
 
 // Plans from before and after the splits agree with the reference evaluator.
 func TestRandomQueriesOfDividedBuckets(t *testing.T) {
@@ -44,16 +24,16 @@ func TestRandomQueriesOfDividedBuckets(t *testing.T) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
 				w, r := boot(t, 3, 0), rand.New(rand.NewPCG(seed, 1))
-				s := w.engines[0].Session()
+				s := w.Engines[0].Session()
 				defer s.Close(t.Context())
 				script, next := random.Workload(seed)
 				for _, sql := range append(script, "set verify = on") {
 					run(t, s, sql)
 				}
-				w.splitAnywhere(t, r, 12)
+				w.SplitAnywhere(t, r, 12)
 				for i := range 160 {
 					if i == 80 {
-						w.engines[0].Statistics(t.Context(), "")
+						w.Engines[0].Statistics(t.Context(), "")
 					}
 					sql := next(r)
 					_, err := s.Run(t.Context(), sql)
@@ -68,7 +48,7 @@ func TestStatementsOnDividedBuckets(t *testing.T) {
 	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 0)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table shop (id int primary key, name text unique) shard by hash (id)", nil},
@@ -90,14 +70,14 @@ func TestStatementsOnDividedBuckets(t *testing.T) {
 		}
 		plans := func() (all []string) {
 			for _, i := range []int{2, 3, 4, 5} { // those that use co-location
-				all = append(all, strings.Join(rows(run(t, s, "explain "+queries[i].sql)), "\n"))
+				all = append(all, strings.Join(rows(run(t, s, "explain "+queries[i].SQL)), "\n"))
 			}
 			return all
 		}
 		before := plans()
-		w.splitAnywhere(t, rand.New(rand.NewPCG(1, 1)), 25)
+		w.SplitAnywhere(t, rand.New(rand.NewPCG(1, 1)), 25)
 		play(t, s, queries)
-		w.engines[0].Statistics(t.Context(), "")
+		w.Engines[0].Statistics(t.Context(), "")
 		for i, after := range plans() {
 			require.NotEqual(t, before[i], after)
 		}
@@ -118,14 +98,14 @@ func TestLargeBucketIsSplit(t *testing.T) {
 		t.Run(fmt.Sprint("format=", format), func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
 				w := bootWith(t, 1, 0, func(o *cluster.Options) { o.Format = format })
-				s := w.engines[0].Session()
+				s := w.Engines[0].Session()
 				defer s.Close(t.Context())
 				play(t, s, []step{
 					{"create table t (tenant text, id int, v text, primary key (tenant, id))", nil},
 					{"insert into t select repeat('t', 60), g, (select string_agg(md5((g * 40 + i)::text), '') from generate_series(1, 40) i) from generate_series(1, 3200) g", nil},
 				})
 				for range 8 {
-					require.NoError(t, w.engines[0].Maintain(t.Context(), 1<<18))
+					require.NoError(t, w.Engines[0].Maintain(t.Context(), 1<<18))
 					time.Sleep(time.Second) // of virtual time, for the new shards to get their leases
 				}
 				require.Equal(t, isSplit, len(w.Node(1).Parts(meta.Span{Start: catalog.Prefix})) > 4)

@@ -33,8 +33,8 @@ func bootLeasing(t *testing.T, nodes int, format uint64) *leasingCluster {
 	var keepers sync.WaitGroup
 	t.Cleanup(keepers.Wait)
 	t.Cleanup(cancel)
-	play(t, w.engines[0].Session(), []step{{"create table t (k int primary key, v0 int)", nil}, {"insert into t values (1, 1)", nil}})
-	for _, e := range w.engines {
+	play(t, w.Engines[0].Session(), []step{{"create table t (k int primary key, v0 int)", nil}, {"insert into t values (1, 1)", nil}})
+	for _, e := range w.Engines {
 		keepers.Go(func() { e.KeepLeases(ctx) })
 		s := e.Session()
 		// A lease covers a strict transaction only at its start.
@@ -47,7 +47,7 @@ func bootLeasing(t *testing.T, nodes int, format uint64) *leasingCluster {
 
 // servedDuring returns how many calls for some services each node has served while fn ran.
 func (w *leasingCluster) servedDuring(fn func(), services ...string) []int {
-	calls := make([]int, len(w.engines))
+	calls := make([]int, len(w.Engines))
 	count := func(sign int) {
 		for i, n := range w.Nodes() {
 			served := n.ServedCalls()

@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/testdata/reads"
 )
@@ -28,7 +29,7 @@ type sweptNode struct {
 
 func bootSwept(t *testing.T, format uint64) sweptNode {
 	w := bootWith(t, 1, 0, func(o *cluster.Options) { o.Format = format }, func(o *txn.Options) { o.Retention = sweptHistory })
-	e, err := query.New(w.Node(1), w.clients[0], query.Options{Tended: true})
+	e, err := query.New(w.Node(1), w.Clients[0], query.Options{Tended: true})
 	require.NoError(t, err)
 	return sweptNode{w, t, e, streamingSession(t, e)}
 }
@@ -46,7 +47,7 @@ func (n sweptNode) maintain(rounds int) (keys int64) {
 
 func (n sweptNode) requireLeft(remnants, rows int) {
 	n.t.Helper()
-	require.NoError(n.t, n.clients[0].Run(n.t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
+	require.NoError(n.t, n.Clients[0].Run(n.t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 		list, err := catalog.Remnants(n.t.Context(), tx)
 		require.NoError(n.t, err)
 		require.Len(n.t, list, remnants)
@@ -61,9 +62,9 @@ func TestDroppedTablesWaitWithoutCost(t *testing.T) {
 	for format, maxKeys := range map[uint64]int64{meta.FormatRemnantQueue - 1: drops * 3 / 2, meta.FormatRemnantQueue: drops / 2} {
 		synctest.Test(t, func(t *testing.T) { // not parallel: it counts the reads of the process
 			n := bootSwept(t, format)
-			runEach(t, n.s, "create table t (k int)", "analyze", "create temp table work as select 1", "drop table work")
+			sqltest.RunEach(t, n.s, "create table t (k int)", "analyze", "create temp table work as select 1", "drop table work")
 			for range drops {
-				runEach(t, n.s, "insert into t values (1)", "truncate t")
+				sqltest.RunEach(t, n.s, "insert into t values (1)", "truncate t")
 			}
 			require.Less(t, n.maintain(3), maxKeys, "format %d", format)
 			n.requireLeft(drops, drops) // the temporary table is gone
@@ -79,11 +80,11 @@ func TestProtectedTablesDoNotHoldUpTheQueue(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const drops = 70
 		n := bootSwept(t, meta.FormatRemnantQueue)
-		runEach(t, n.s, "create table kept (k int)", "create table apart (k int primary key) shard by hash (k) buckets 2", "insert into apart values (1)")
-		tx, err := n.clients[0].Begin(t.Context(), txn.TxOptions{ReadOnly: true})
+		sqltest.RunEach(t, n.s, "create table kept (k int)", "create table apart (k int primary key) shard by hash (k) buckets 2", "insert into apart values (1)")
+		tx, err := n.Clients[0].Begin(t.Context(), txn.TxOptions{ReadOnly: true})
 		require.NoError(t, err)
 		tx.Rollback(t.Context())
-		release, err := n.clients[0].Protect(t.Context(), catalog.Home, catalog.Prefix, tx.At(), time.Hour) // the shard of kept
+		release, err := n.Clients[0].Protect(t.Context(), catalog.Home, catalog.Prefix, tx.At(), time.Hour) // the shard of kept
 		require.NoError(t, err)
 		for range drops {
 			run(t, n.s, "truncate kept")

@@ -25,7 +25,7 @@ func TestNearlyFullDisk(t *testing.T) {
 		var free atomic.Uint64
 		free.Store(50 << 30)
 		w := bootOn(t, 1, 4, func(fs vfs.FS) vfs.FS { return smallDisk{fs, &free} })
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table a (k int primary key, v int)", nil}, {"create table b (k int primary key, v int)", nil},

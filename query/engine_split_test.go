@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest/testnodes"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -134,7 +135,7 @@ func TestShardsComeToRest(t *testing.T) {
 func TestShardsOfIndexesComeToRest(t *testing.T) {
 	const rows, bodyBytes = 800, 512
 	inBothSizeFormats(t, "index", func(t *testing.T, w *tinyShards) {
-		runEach(t, w.s, "create table doc (tenant int, id int primary key, body text)", "create index on doc (body)")
+		sqltest.RunEach(t, w.s, "create table doc (tenant int, id int primary key, body text)", "create index on doc (body)")
 		w.save(1, rows, bodyBytes)
 		w.requireAbout(2 * rows * (bodyBytes + 50))
 		run(t, w.s, "drop table doc")

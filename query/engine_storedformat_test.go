@@ -26,7 +26,7 @@ import (
 func TestWideValuesBeforeUpgrade(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWith(t, 2, 4, func(o *cluster.Options) { o.Format = meta.FirstFormat })
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		const ninth = "0.11111111111111111110888888888888888889" // of 40 digits
 		play(t, s, []step{
@@ -67,7 +67,7 @@ func TestWideValuesAreNotSentBeforeUpgrade(t *testing.T) {
 				}
 			}
 		})
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{{"create table t (i int primary key, n numeric)", nil}, {"insert into t select i, 1 / 3.0 from generate_series(1, 8) i", nil}})
 		for _, strategy := range []string{"gather", "broadcast", "repartition"} {
@@ -99,7 +99,7 @@ func TestDefaultOfFirstReleaseIgnoresTimeZone(t *testing.T) {
 // An index is stored with the time zone of its literals. A query that omits the zone still uses it.
 func TestIndexWithLiteralOfLocalTime(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table t (i int primary key, at timestamptz)", nil},
@@ -115,7 +115,7 @@ func TestIndexWithLiteralOfLocalTime(t *testing.T) {
 func TestDefaultsBeforeUpgrade(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = meta.FirstFormat })
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		refused := []string{"!0A000"}
 		play(t, s, []step{
@@ -148,7 +148,7 @@ func TestDefaultsBeforeUpgrade(t *testing.T) {
 func TestNewFunctionInDefinitionBeforeUpgrade(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = 2 })
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		const call = "has_function_privilege('lower(text)', 'execute')"
 		play(t, s, []step{

@@ -14,7 +14,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/state/advisory"
 	"github.com/phantomdb/phantomdb/query/internal/state/sqlerror"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"
-	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
 	"github.com/phantomdb/phantomdb/query/mirror"
 	"github.com/phantomdb/phantomdb/query/naive"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -149,11 +148,6 @@ func (s *Session) Plans(sql string) (trees []string, err error) {
 	return trees, nil
 }
 
-// ProgramsOf are Programs whose fragments reserve their memory from a given limit.
-func ProgramsOf(m *exec.Memory) map[string]txn.Program {
-	return rowsource.Programs(m, mirror.New(rowsource.MirrorBytes), new(sqlstate.Defects))
-}
-
 // MirrorPrograms are Programs that keep no more than so many bytes of tables as columns, and none
 // at all for zero.
 func MirrorPrograms(bytes int64) map[string]txn.Program {
@@ -268,19 +262,6 @@ func (e *Engine) GrantedBytes() (reserved, kept int64) { return e.admission.Byte
 // SetLogger sets Options.Logger.
 func (e *Engine) SetLogger(l *slog.Logger) { e.logger = l }
 
-// Entries returns the keys of a row, with those of partial and inverted indexes and of indexes of expressions.
-func Entries(ctx context.Context, tx *txn.Tx, t *catalog.Table, values []value.Value) ([]catalog.Entry, error) {
-	rows, err := rowwriter.WithComputed(ctx, tx, t, [][]value.Value{values})
-	if err != nil {
-		return nil, err
-	}
-	list := t.Computed().Entries(rows[0])
-	for key, data := range rowwriter.ChangedTokens(t.Computed(), rows[0], nil) {
-		list = append(list, catalog.Entry{Key: key, Value: data})
-	}
-	return list, nil
-}
-
 // KeepAdvisoryLocks sets for how long the node keeps its advisory locks without a renewal.
 func (e *Engine) KeepAdvisoryLocks(d time.Duration) { e.advisory.SetLeaseDuration(d) }
 
@@ -356,22 +337,6 @@ func (e *Engine) WholeSchema(ctx context.Context) (schema *catalog.Schema, err e
 		return err
 	})
 	return schema, err
-}
-
-// EntriesOfLastIndex counts the stored entries of a table's last index.
-func (e *Engine) EntriesOfLastIndex(ctx context.Context, table string) (n int, err error) {
-	err = e.runner.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
-		schema, err := catalog.First.Load(ctx, tx, nil)
-		n = 0
-		for bucket := 0; err == nil && bucket < schema.Table(table).Group.Buckets; bucket++ {
-			var rows []txn.Row
-			start, end := schema.Table(table).IndexSpan(bucket, schema.Table(table).LastIndex)
-			rows, err = tx.Scan(ctx, start, end, 0)
-			n += len(rows)
-		}
-		return err
-	})
-	return n, err
 }
 
 // KnowsGates reports whether the session's node knows a gate of a table lock in its database.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -58,11 +59,11 @@ func TestForwardedWorkDrawsAfterItsWait(t *testing.T) {
 				for range 4 {
 					w.send(name(strings.Replace(c.work, "pg_sleep(0.5)", "pg_sleep(0)", 1)))
 				}
-				runEach(t, holder, "begin isolation level read committed", name(c.lock))
+				sqltest.RunEach(t, holder, "begin isolation level read committed", name(c.lock))
 				before, done := w.forwards(), make(chan []string, 1)
 				go func() { done <- []string{w.send(name(c.work))} }()
-				requireWaits(t, done)
-				last, err := strconv.Atoi(said(t, holder, name(c.meanwhile)))
+				sqltest.RequireWaits(t, done)
+				last, err := strconv.Atoi(sqltest.FirstColumn(t, holder, name(c.meanwhile)))
 				require.NoError(t, err)
 				run(t, holder, "commit")
 				require.Equal(t, []string{strconv.Itoa(last + 1)}, <-done, "%v %s", c, cache)
@@ -85,13 +86,13 @@ func TestLockOrdersTheNumbersOfForwardedWork(t *testing.T) {
 		}
 		for range 10 {
 			for i, s := range sessions {
-				done[i] = later(t, s, "select add()")
+				done[i] = sqltest.Later(t, s, "select add()")
 			}
 			for _, result := range done {
 				require.Equal(t, []string{"NULL"}, <-result)
 			}
 		}
-		require.Equal(t, said(t, w.far, "select generate_series(1, 60)"), said(t, w.far, "select note from events order by id"))
+		require.Equal(t, sqltest.FirstColumn(t, w.far, "select generate_series(1, 60)"), sqltest.FirstColumn(t, w.far, "select note from events order by id"))
 	})
 }
 
@@ -120,7 +121,7 @@ func TestWorkThatNeverRunsConsumesNoNumbers(t *testing.T) {
 			run(t, w.near, fmt.Sprintf("create table t%d (id int generated always as identity %s primary key)", i, cache))
 			insert := fmt.Sprintf("insert into t%d default values returning id", i)
 			require.Equal(t, "!22012", w.send("select 1 / 0; "+insert))
-			require.Equal(t, "1", said(t, w.near, insert))
+			require.Equal(t, "1", sqltest.FirstColumn(t, w.near, insert))
 			require.Equal(t, "2", w.send("select 1; "+insert))
 		}
 	})
@@ -129,7 +130,7 @@ func TestWorkThatNeverRunsConsumesNoNumbers(t *testing.T) {
 func TestDeclinedWorkReturnsItsNumbers(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootForwarding(t)
-		runEach(t, w.far, "create sequence a", "create sequence b")
+		sqltest.RunEach(t, w.far, "create sequence a", "create sequence b")
 		drawn := 0
 		for i, n := range []int{1, 7, 300, 1} {
 			w.notices, drawn = nil, drawn+n+1
@@ -145,7 +146,7 @@ func TestHintsBelongToOneBatchAndOneSchema(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootForwarding(t)
 		const wide = "update counters set n = n where id = 1 returning repeat('x', 1 + n)"
-		runEach(t, w.near, "create schema other", "create table other.counters (id int primary key, n int)", "insert into other.counters values (1, 0)",
+		sqltest.RunEach(t, w.near, "create schema other", "create table other.counters (id int primary key, n int)", "insert into other.counters values (1, 0)",
 			"update counters set n = 40000")
 		isForwarded := func(sql string) bool {
 			before := w.forwards()

@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
 // third returns the node that is neither the leaseholder nor the origin.
@@ -46,7 +47,7 @@ func bootWithCatalogApart(t *testing.T) *forwardingCluster {
 func TestLongWorkRunsOnce(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootForwarding(t)
-		runEach(t, w.far, "create sequence runs cache 1", "set statement_timeout = '5500ms'")
+		sqltest.RunEach(t, w.far, "create sequence runs cache 1", "set statement_timeout = '5500ms'")
 		const (
 			update = "update counters set n = n + 1 where id = 1"
 			draw   = "perform nextval('runs'); " + update + "; perform nextval('runs'); "
@@ -63,14 +64,14 @@ func TestLongWorkRunsOnce(t *testing.T) {
 		} {
 			run(t, w.far, sql)
 			require.EqualValues(t, i+1, w.Participants[w.origin-1].Stats().ForwardsWasted, sql)
-			require.Equal(t, fmt.Sprint(i+1, "|", 2*(i+1)), said(t, w.far, "select n || '|' || currval('runs') from counters where id = 1"), sql)
+			require.Equal(t, fmt.Sprint(i+1, "|", 2*(i+1)), sqltest.FirstColumn(t, w.far, "select n || '|' || currval('runs') from counters where id = 1"), sql)
 		}
 		require.Empty(t, w.notices)
 
 		// A number does not return once another session has drawn or set a later one.
 		for other, want := range map[string]string{"nextval('runs')": "3", "setval('runs', 1)": "2"} {
 			run(t, w.near, "alter sequence runs restart")
-			done := later(t, w.far, update+" returning nextval('runs'), pg_sleep(1.5) as wants_"+want)
+			done := sqltest.Later(t, w.far, update+" returning nextval('runs'), pg_sleep(1.5) as wants_"+want)
 			time.Sleep(500 * time.Millisecond)
 			run(t, w.near, "select "+other)
 			require.Equal(t, []string{want + "|"}, <-done)
@@ -83,8 +84,8 @@ func TestForwardedWorkKeepsItsPlaceInALockQueue(t *testing.T) {
 		w := bootForwarding(t)
 		run(t, w.far, "set default_transaction_isolation = 'read committed'")
 		for _, held := range []string{"select from counters where id = 2 for update", "select pg_advisory_xact_lock(1)", "lock table lines"} {
-			runEach(t, w.near, "begin isolation level read committed", held)
-			done := later(t, w.far, `do $$ begin update counters set n = 1 where id = 1; update counters set n = 1 where id = 2;
+			sqltest.RunEach(t, w.near, "begin isolation level read committed", held)
+			done := sqltest.Later(t, w.far, `do $$ begin update counters set n = 1 where id = 1; update counters set n = 1 where id = 2;
 				perform pg_advisory_xact_lock(1); insert into lines values (1); end $$`)
 			time.Sleep(3 * time.Second)
 			run(t, w.near, "commit")
@@ -126,9 +127,9 @@ func TestLocksOfForwardedWorkEndWithItsTicket(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
 				w := bootWithCatalogApart(t)
 				other := w.connect(w.third(), "")
-				runEach(t, other, "select pg_advisory_lock(0)")
+				sqltest.RunEach(t, other, "select pg_advisory_lock(0)")
 				run(t, w.far, "set default_transaction_isolation = 'read committed'")
-				done := later(t, w.far, `do $$ begin
+				done := sqltest.Later(t, w.far, `do $$ begin
 					perform from counters where id = 1 for update nowait;
 					update counters set n = n + 1 where id = 1;
 					if not pg_try_advisory_xact_lock(1) then raise 'the job runs already'; end if;
@@ -139,7 +140,7 @@ func TestLocksOfForwardedWorkEndWithItsTicket(t *testing.T) {
 				require.EqualValues(t, 1, w.forwards())
 				fault(w)
 				if name == "origin cut off" {
-					runEach(t, w.near, "set lock_timeout = '10s'", "select pg_advisory_xact_lock(1)", "update counters set n = n where id = 1")
+					sqltest.RunEach(t, w.near, "set lock_timeout = '10s'", "select pg_advisory_xact_lock(1)", "update counters set n = n where id = 1")
 					require.Equal(t, []string{"!40003"}, <-done)
 					w.Network().Heal()
 					eventually(t, other, claims, "1")
@@ -148,9 +149,9 @@ func TestLocksOfForwardedWorkEndWithItsTicket(t *testing.T) {
 				run(t, other, "select pg_advisory_unlock(0)")
 				require.Empty(t, <-done)
 				require.Equal(t, name == "lease moves", w.forwards() == 1, "the work has stayed at the leaseholder")
-				require.Equal(t, "0", said(t, other, claims))
-				runEach(t, other, "begin", "lock table counters nowait")
-				require.Equal(t, "1", said(t, other, "select n from counters where id = 1 for update nowait"))
+				require.Equal(t, "0", sqltest.FirstColumn(t, other, claims))
+				sqltest.RunEach(t, other, "begin", "lock table counters nowait")
+				require.Equal(t, "1", sqltest.FirstColumn(t, other, "select n from counters where id = 1 for update nowait"))
 				run(t, other, "commit")
 				w.Network().Heal()
 			})
@@ -162,14 +163,14 @@ func TestLocksOfForwardedWorkEndWithItsTicket(t *testing.T) {
 func TestLocksOfCommittedWorkEndWithItsTicket(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWithCatalogApart(t)
-		done := later(t, w.far, "do $$ begin update counters set n = n + 1 where id = 1; perform pg_advisory_xact_lock(g) from generate_series(1, 20) g; end $$")
-		for said(t, w.near, "select n from counters where id = 1") == "0" {
+		done := sqltest.Later(t, w.far, "do $$ begin update counters set n = n + 1 where id = 1; perform pg_advisory_xact_lock(g) from generate_series(1, 20) g; end $$")
+		for sqltest.FirstColumn(t, w.near, "select n from counters where id = 1") == "0" {
 			time.Sleep(10 * time.Millisecond)
 		}
 		w.Crash(w.leader)
 		require.Empty(t, <-done)
 		require.EqualValues(t, 1, w.Participants[w.origin-1].Stats().ForwardLookups)
-		require.Equal(t, "0", said(t, w.far, "select count(*) from pg_locks where locktype = 'advisory'"))
+		require.Equal(t, "0", sqltest.FirstColumn(t, w.far, "select count(*) from pg_locks where locktype = 'advisory'"))
 	})
 }
 
@@ -177,10 +178,10 @@ func TestDrainingWaitsForForwardedWork(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootForwarding(t)
 		const update = "update counters set n = n + 1 where id = 1 returning n"
-		done := later(t, w.far, update+", pg_sleep(0.6)")
+		done := sqltest.Later(t, w.far, update+", pg_sleep(0.6)")
 		time.Sleep(200 * time.Millisecond)
 		require.NoError(t, w.Participants[w.leader-1].DrainForwardedWork(t.Context()))
-		require.Equal(t, "1", said(t, w.near, "select n from counters where id = 1"))
+		require.Equal(t, "1", sqltest.FirstColumn(t, w.near, "select n from counters where id = 1"))
 		require.Equal(t, []string{"1|"}, <-done)
 		require.EqualValues(t, 1, w.forwards())
 		w.expect("back", update, "2")

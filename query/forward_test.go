@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"
@@ -31,7 +32,7 @@ type forwardingCluster struct {
 
 func bootForwarding(t *testing.T) *forwardingCluster {
 	w := &forwardingCluster{t: t, testCluster: bootWith(t, 3, 0, func(o *cluster.Options) { o.LoadWindow = time.Hour }, func(o *txn.Options) { o.Policy = lock.Detect })}
-	runEach(t, w.sessions(t)[0],
+	sqltest.RunEach(t, w.Sessions(t)[0],
 		"create table counters (id int primary key, n int not null)", "insert into counters select g, 0 from generate_series(1, 10) g",
 		"create table events (id serial primary key, note text)", "create table lines (n int)")
 	require.Eventually(t, func() bool {
@@ -55,7 +56,7 @@ func bootForwarding(t *testing.T) *forwardingCluster {
 }
 
 func (w *forwardingCluster) connect(node int, user string) *query.Session {
-	e := w.engines[node-1]
+	e := w.Engines[node-1]
 	s, err := e.Connect(w.t.Context(), query.Client{User: user, Backend: e.NextBackend()}, nil, nil)
 	require.NoError(w.t, err)
 	w.t.Cleanup(func() { s.Close(context.Background()) })
@@ -66,7 +67,7 @@ func (w *forwardingCluster) connect(node int, user string) *query.Session {
 func (w *forwardingCluster) expect(place, sql, want string) {
 	w.t.Helper()
 	before := w.Participants[w.origin-1].Stats()
-	require.Equal(w.t, want, strings.Join(<-later(w.t, w.far, sql), "; "), sql)
+	require.Equal(w.t, want, strings.Join(<-sqltest.Later(w.t, w.far, sql), "; "), sql)
 	after, got := w.Participants[w.origin-1].Stats(), "here"
 	if after.ForwardsWasted > before.ForwardsWasted {
 		got = "back"
@@ -86,7 +87,7 @@ func TestOnlyWorkThatGainsIsForwarded(t *testing.T) {
 		dependent := "select n from counters where id = (select n + 1 from counters where id = (select n from counters where id = 1))"
 		w.expect("here", dependent, "0")
 		w.expect("there", dependent, "0")
-		runEach(t, w.far, "prepare add as update counters set n = n + $1 where id = 1 returning n")
+		sqltest.RunEach(t, w.far, "prepare add as update counters set n = n + $1 where id = 1 returning n")
 		w.expect("there", "execute add(2)", "3")
 		limited, err := w.far.Prepare(t.Context(), "update counters set n = n where id = 1", nil)
 		require.NoError(t, err)
@@ -137,18 +138,18 @@ func TestSessionTravelsWithItsWork(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootForwarding(t)
 		const touch = "update counters set n = n where id = 1 returning "
-		runEach(t, w.far, "set app.tenant = 'a'", "set timezone = 'Asia/Tokyo'", "set default_transaction_isolation = 'repeatable read'")
+		sqltest.RunEach(t, w.far, "set app.tenant = 'a'", "set timezone = 'Asia/Tokyo'", "set default_transaction_isolation = 'repeatable read'")
 		w.expect("there", touch+"concat_ws(' ', current_setting('app.tenant'), 'epoch'::timestamptz, current_setting('transaction_isolation'))",
 			"a 1970-01-01 09:00:00+09 repeatable read")
-		w.expect("there", touch+"pg_backend_pid()", said(t, w.far, "select pg_backend_pid()"))
+		w.expect("there", touch+"pg_backend_pid()", sqltest.FirstColumn(t, w.far, "select pg_backend_pid()"))
 		w.expect("there", touch+"set_config('app.tenant', 'b', false) || set_config('app.user', 'c', true)", "bc")
 		w.expect("there", "do $$ begin update counters set n = n where id = 1; set app.tenant = 'x'; perform 1 / 0; end $$", "!22012")
 		w.expect("here", "select current_setting('app.tenant') || current_setting('app.user')", "b")
 
-		runEach(t, w.near, "create role clerk login", "grant select on counters to clerk")
+		sqltest.RunEach(t, w.near, "create role clerk login", "grant select on counters to clerk")
 		run(t, w.far, "set role clerk")
 		w.expect("here", touch+"current_user", "!42501")
-		runEach(t, w.near, "grant update on counters to clerk",
+		sqltest.RunEach(t, w.near, "grant update on counters to clerk",
 			"create function note() returns void language sql as $$ update counters set n = n where id = 2; insert into lines values (1) $$")
 		w.expect("there", touch+"current_user", "clerk")
 		w.expect("there", "select note()", "!42501")
@@ -162,8 +163,8 @@ func TestSessionTravelsWithItsWork(t *testing.T) {
 		w.expect("there", touch+"pg_notify('news', 'sent')", "")
 		<-heard
 		require.Equal(t, []query.Notification{{Backend: w.far.Client.Backend, Channel: "news", Payload: "sent"}}, w.near.Notifications())
-		require.Equal(t, "1", said(t, w.connect(w.origin, ""), "select sum(calls) from pg_stat_statements where query like '%pg_notify%'"))
-		require.Equal(t, "1", said(t, w.near, "select sum(calls) from pg_stat_statements where query like '%returning pg_notify%'"))
+		require.Equal(t, "1", sqltest.FirstColumn(t, w.connect(w.origin, ""), "select sum(calls) from pg_stat_statements where query like '%pg_notify%'"))
+		require.Equal(t, "1", sqltest.FirstColumn(t, w.near, "select sum(calls) from pg_stat_statements where query like '%returning pg_notify%'"))
 	})
 }
 
@@ -181,21 +182,21 @@ func TestOrderOfASessionSurvivesForwarding(t *testing.T) {
 			if i%3 == 0 {
 				run(t, w.far, "begin")
 			}
-			runEach(t, w.far, `do $$ declare k int; begin select count(*) into k from lines;
+			sqltest.RunEach(t, w.far, `do $$ declare k int; begin select count(*) into k from lines;
 				insert into lines select k + g from generate_series(1, 7) g; insert into lines select k + g from generate_series(8, 20) g;
 				insert into events (note) values (k); end $$`)
 			if i%3 == 0 {
 				run(t, w.far, "commit")
 			}
 		}
-		require.Equal(t, "24", said(t, w.far, "select count(*) from events where id = 4 + note::int / 20"))
+		require.Equal(t, "24", sqltest.FirstColumn(t, w.far, "select count(*) from events where id = 4 + note::int / 20"))
 		for _, n := range []int{700, 3, 0, 300} { // the numbers that come with the work are too few or too many
 			w.expect("there", fmt.Sprintf(`do $$ begin update counters set n = n where id = 1; perform nextval('events_id_seq') from generate_series(1, %d); end $$`, n), "")
-			runEach(t, w.far, "prepare draw as with c as (update counters set n = n where id = 1 returning n) select nextval('events_id_seq') from c, generate_series(1, n + $1)",
+			sqltest.RunEach(t, w.far, "prepare draw as with c as (update counters set n = n where id = 1 returning n) select nextval('events_id_seq') from c, generate_series(1, n + $1)",
 				fmt.Sprintf("execute draw(%d)", n), "deallocate draw")
 		}
 		w.expect("here", "select nextval('events_id_seq')", "2034")
-		require.Equal(t, said(t, w.far, "select generate_series(1, 480)"), said(t, w.far, "select n from lines"))
+		require.Equal(t, sqltest.FirstColumn(t, w.far, "select generate_series(1, 480)"), sqltest.FirstColumn(t, w.far, "select n from lines"))
 	})
 }
 
@@ -203,7 +204,7 @@ func TestForwardedWaitsAreVisibleAndCanBeCanceled(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootForwarding(t)
 		const update = "update counters set n = n + 1 where id = 1"
-		runEach(t, w.near, "begin isolation level read committed", update)
+		sqltest.RunEach(t, w.near, "begin isolation level read committed", update)
 		for setting, code := range map[string]string{"statement_timeout": "!57014", "lock_timeout": "!55P03"} {
 			run(t, w.far, "set "+setting+" = 500")
 			w.expect("there", update, code)
@@ -213,14 +214,14 @@ func TestForwardedWaitsAreVisibleAndCanBeCanceled(t *testing.T) {
 		done := make(chan error)
 		go func() { _, err := w.far.Run(ctx, update); done <- err }()
 		eventually(t, w.connect(w.origin, ""), "select count(*) from pg_stat_activity where wait_event_type = 'Lock' and query = '"+update+
-			"' and pg_blocking_pids(pid) = array["+said(t, w.near, "select pg_backend_pid()")+"]", "1")
+			"' and pg_blocking_pids(pid) = array["+sqltest.FirstColumn(t, w.near, "select pg_backend_pid()")+"]", "1")
 		cancel()
 		require.ErrorIs(t, <-done, context.Canceled)
 
-		runEach(t, w.far, "set default_transaction_isolation = 'read committed'")
-		crossing := later(t, w.far, "do $$ begin update counters set n = n + 1 where id = 2; "+update+"; end $$")
-		requireWaits(t, crossing)
-		runEach(t, w.near, "update counters set n = n + 1 where id = 2", "commit") // the younger one is the victim, and is retried
+		sqltest.RunEach(t, w.far, "set default_transaction_isolation = 'read committed'")
+		crossing := sqltest.Later(t, w.far, "do $$ begin update counters set n = n + 1 where id = 2; "+update+"; end $$")
+		sqltest.RequireWaits(t, crossing)
+		sqltest.RunEach(t, w.near, "update counters set n = n + 1 where id = 2", "commit") // the younger one is the victim, and is retried
 		require.Empty(t, <-crossing)
 		w.expect("here", "select sum(n) from counters", "4")
 	})
@@ -234,12 +235,12 @@ func TestForwardedStatementSurvivesItsNode(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := bootForwarding(t)
 			const update = "update counters set n = n + 1 where id = 1 returning n, set_config('app.last', n::text, false)"
-			require.Equal(t, "1", said(t, w.far, update))
-			done := later(t, w.far, update)
+			require.Equal(t, "1", sqltest.FirstColumn(t, w.far, update))
+			done := sqltest.Later(t, w.far, update)
 			time.Sleep(after) // of virtual time
 			w.Crash(w.leader)
 			require.Equal(t, []string{"2|2"}, <-done)
-			require.Equal(t, "4", said(t, w.far, "select n + current_setting('app.last')::int from counters where id = 1"))
+			require.Equal(t, "4", sqltest.FirstColumn(t, w.far, "select n + current_setting('app.last')::int from counters where id = 1"))
 			lookups += w.Participants[w.origin-1].Stats().ForwardLookups
 		})
 	}
@@ -251,13 +252,13 @@ func TestShortRangeIsLockedAsItIsRead(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootForwarding(t)
 		const begin = "begin isolation level read committed"
-		runEach(t, w.near, "delete from counters where id = 4", begin, "update counters set n = 10 where id = 5", "delete from counters where id = 6")
-		runEach(t, w.far, begin, "update counters set n = 100 where id = 3", "delete from counters where id = 7")
+		sqltest.RunEach(t, w.near, "delete from counters where id = 4", begin, "update counters set n = 10 where id = 5", "delete from counters where id = 6")
+		sqltest.RunEach(t, w.far, begin, "update counters set n = 100 where id = 3", "delete from counters where id = 7")
 		require.Equal(t, []string{"2|1", "3|101", "5|11"},
-			runAfterCommit(t, w.near, w.far, "update counters set n = n + 1 where id > 1 and id < 8 returning id, n"))
-		runEach(t, w.far, "update counters set n = n + 1 where id between 8 and 10 and id % 2 = 1",
+			sqltest.RunAfterCommit(t, w.near, w.far, "update counters set n = n + 1 where id > 1 and id < 8 returning id, n"))
+		sqltest.RunEach(t, w.far, "update counters set n = n + 1 where id between 8 and 10 and id % 2 = 1",
 			"update counters set n = (select count(*) from counters where id between 1 and 10) where id between 2 and 3")
-		runEach(t, w.near, begin, "insert into counters values (4, 0)")
-		require.Equal(t, "1\n4\n8\n10", said(t, w.near, "select id from counters order by id for update skip locked"))
+		sqltest.RunEach(t, w.near, begin, "insert into counters values (4, 0)")
+		require.Equal(t, "1\n4\n8\n10", sqltest.FirstColumn(t, w.near, "select id from counters order by id for update skip locked"))
 	})
 }

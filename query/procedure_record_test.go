@@ -15,7 +15,7 @@ import (
 // A cached plan that reads no table follows changes of the types that it names.
 func TestPlansFollowRowTypes(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		const ofTable, ofType = `select json_populate_record(null::t, '{"a": 1}')`, `select json_populate_record(null::c, '{"a": 1}')`
 		play(t, s, []step{
@@ -35,7 +35,7 @@ func TestPlansFollowRowTypes(t *testing.T) {
 // Records whose fields differ are refused where their bytes, or the type of just one of them, would give a wrong answer.
 func TestDissimilarRecords(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		for _, sql := range []string{
 			"select row('a'::char(3)) union select row('a'::char(5))",
@@ -52,7 +52,7 @@ func TestDissimilarRecords(t *testing.T) {
 // The text of a nested record, and the definition of its type, can double with each level.
 func TestNestedRecordsAreLimited(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		nest := func(n int, before, inside, after string) string {
 			return strings.Repeat(before, n) + inside + strings.Repeat(after, n)
@@ -86,7 +86,7 @@ func TestNestedRecordsAreLimited(t *testing.T) {
 func TestRecordsBeforeUpgrade(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWith(t, 2, 4, func(o *cluster.Options) { o.Format = meta.FirstFormat })
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create type c as (a int)", []string{"!0A000"}},

@@ -16,7 +16,7 @@ import (
 func TestMissingFeaturesOfFunctionsAreRefused(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		refused := []string{"!0A000"}
-		play(t, boot(t, 1, 1).engines[0].Session(), []step{
+		play(t, boot(t, 1, 1).Engines[0].Session(), []step{
 			{"do $$ declare c cursor for select 1; n int; begin open c; fetch last from c into n; end $$", refused},
 			{"do $$ declare t text; begin get diagnostics t = pg_context; end $$", refused},
 			{"create function f(a anyelement = 1) returns int language sql as 'select 1'", refused},
@@ -35,7 +35,7 @@ func TestMissingFeaturesOfFunctionsAreRefused(t *testing.T) {
 func TestRowsOfFunctionsAreWithinMemoryLimit(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 1)
-		e, err := query.New(w.Node(1), w.clients[0], query.Options{StatementBytes: 4 << 20})
+		e, err := query.New(w.Node(1), w.Clients[0], query.Options{StatementBytes: 4 << 20})
 		require.NoError(t, err)
 		play(t, e.Session(), []step{
 			{"create function kilobytes(n int) returns setof text language sql as $$select repeat('x', 1000) from generate_series(1, n)$$", nil},
@@ -48,7 +48,7 @@ func TestRowsOfFunctionsAreWithinMemoryLimit(t *testing.T) {
 // EXPLAIN shows a function by its name. Its key in the catalog has zero bytes, at which clients cut a text off.
 func TestExplainNamesUserFunction(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		play(t, s, []step{{"create function f(int) returns setof int language sql as 'select 1'", nil}})
 		r, err := s.Run(t.Context(), "explain select * from f(2)")
 		require.NoError(t, err)
@@ -59,7 +59,7 @@ func TestExplainNamesUserFunction(t *testing.T) {
 // Recursion without a call of a function's body fails too, instead of overflowing the stack of the node.
 func TestEndlessRecursionFails(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		play(t, boot(t, 1, 1).engines[0].Session(), []step{
+		play(t, boot(t, 1, 1).Engines[0].Session(), []step{
 			{"create function f(a int default 1) returns int language sql as 'select a'", nil},
 			{"create function g() returns int language sql immutable as 'select f()'", nil},
 			{"create or replace function f(a int default g()) returns int language sql as 'select a'", nil},
@@ -78,7 +78,7 @@ func TestEndlessRecursionFails(t *testing.T) {
 func TestCallNeedsUsageOfSchema(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		forbidden := []string{"!42501"}
-		play(t, boot(t, 1, 1).engines[0].Session(), []step{
+		play(t, boot(t, 1, 1).Engines[0].Session(), []step{
 			{"create schema private", nil},
 			{"create function private.one() returns int language sql immutable as 'select 1'", nil},
 			{"create function private.ones() returns setof int language sql as 'select 1'", nil},
@@ -105,7 +105,7 @@ func TestCallNeedsUsageOfSchema(t *testing.T) {
 func TestStoredCallsAreInPgDepend(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const dependents = "select classid::regclass::text from pg_depend where refobjid = "
-		play(t, boot(t, 1, 1).engines[0].Session(), []step{
+		play(t, boot(t, 1, 1).Engines[0].Session(), []step{
 			{"create function one() returns int language sql immutable as 'select 1'", nil},
 			{"create sequence s", nil},
 			{"create function f(a int default one()) returns int language sql as 'select a'", nil},
@@ -120,7 +120,7 @@ func TestStoredCallsAreInPgDepend(t *testing.T) {
 // A call of a user-defined function with wrong arguments is not taken for a misspelled built-in one.
 func TestWrongArgumentsOfUserFunction(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).sessions(t)[0]
+		s := boot(t, 1, 1).Sessions(t)[0]
 		run(t, s, "create function uper(int) returns int language sql as 'select 1'")
 		err := fails(t, func() error { _, err := s.Run(t.Context(), "select uper(true)"); return err })
 		require.Contains(t, err.Hint, "explicit type casts")
@@ -130,7 +130,7 @@ func TestWrongArgumentsOfUserFunction(t *testing.T) {
 // The level of RAISE is the severity of its notice, whatever its code is.
 func TestRaiseKeepsLevelWithCode(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		var got []string
 		s.Warn = func(n *sqlstate.Error) { got = append(got, n.Severity+" "+string(n.Code)) }
 		play(t, s, []step{{"do $$ begin raise notice unique_violation; raise info 'a'; end $$", nil}})

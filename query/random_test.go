@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/internal/base/stats"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/random"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -60,14 +61,14 @@ func TestRandomRowsRead(t *testing.T) {
 	// The planner scans columns where a search would find too many rows, and may: they take a small part of the time.
 	const mirrorRowsPerKey = 10
 	read := func() int64 { return reads.Total().Keys + stats.MirrorRows.Load()/mirrorRowsPerKey }
-	s := boot(t, 1, 0).engines[0].Session()
+	s := boot(t, 1, 0).Engines[0].Session()
 	defer s.Close(t.Context())
 	s.Warn = func(*sqlstate.Error) {} // about the tables that it drops
 	first := harness.Seed()
 	t.Logf("seeds from %d (PHANTOM_SEED)", first)
 	var all random.Counts
-	for i := range uint64(rounds(1, 10)) {
-		all.Add(random.RowsRead(t, first+i, rounds(200, 1000), ask, func(sql string) ([][]value.Value, error) { return rowsOf(t, s, sql) }, read))
+	for i := range uint64(sqltest.Rounds(1, 10)) {
+		all.Add(random.RowsRead(t, first+i, sqltest.Rounds(200, 1000), ask, func(sql string) ([][]value.Value, error) { return rowsOf(t, s, sql) }, read))
 	}
 	t.Log(all)
 }
@@ -78,11 +79,11 @@ func compared(t *testing.T, standard int, round func(i, seed uint64, s *query.Se
 	t.Helper()
 	ask := postgres.Need(t, "jit=off", "statement_timeout=1s").Ask(t)
 	// On one node with a shared shard, statements take the paths for local rows.
-	engines := append(boot(t, 3, 3).engines[:2], boot(t, 3, 0).engines[2], boot(t, 1, 0).engines[0])
+	engines := append(boot(t, 3, 3).Engines[:2], boot(t, 3, 0).Engines[2], boot(t, 1, 0).Engines[0])
 	first := harness.Seed()
 	t.Logf("seeds from %d (PHANTOM_SEED)", first)
 	var all random.Counts
-	for i := range uint64(rounds(4, standard)) {
+	for i := range uint64(sqltest.Rounds(4, standard)) {
 		s := engines[(i+i/4)%4].Session()
 		s.Warn = func(*sqlstate.Error) {} // COMMIT without a block is no error
 		all.Add(round(i, first+i, s, ask))

@@ -13,7 +13,7 @@ import (
 func TestLongResultSpills(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const sql = "select i, repeat('x', 100) from generate_series(1, 100000) i"
-		s := boot(t, 1, 0).engines[0].Session()
+		s := boot(t, 1, 0).Engines[0].Session()
 		defer s.Close(t.Context())
 		r, err := s.Run(t.Context(), sql)
 		require.NoError(t, err)
@@ -46,7 +46,7 @@ func TestLongResultSpills(t *testing.T) {
 // The rows of a detached result survive later statements of the session.
 func TestDetachedResult(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 0).engines[0].Session()
+		s := boot(t, 1, 0).Engines[0].Session()
 		defer s.Close(t.Context())
 		s.Streams = true
 		for _, all := range []bool{true, false} {

@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -41,7 +42,7 @@ func readInParts(t *testing.T, r *query.Result) (n, widest int) {
 // Wide rows reach the client some megabytes at a time: from a query, a cursor, a suspended portal and RETURNING.
 func TestWideResultsComeInParts(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 1).engines[0]
+		e := boot(t, 1, 1).Engines[0]
 		s := e.Session()
 		defer s.Close(t.Context())
 		s.Streams = true
@@ -70,7 +71,7 @@ func TestWideResultsComeInParts(t *testing.T) {
 // While other statements hold the node's memory, a result goes to a file, and rows that must stay in memory fail.
 func TestResultsWithoutMemory(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 1).engines[0]
+		e := boot(t, 1, 1).Engines[0]
 		s := e.Session()
 		defer s.Close(t.Context())
 		s.Streams = true
@@ -84,13 +85,13 @@ func TestResultsWithoutMemory(t *testing.T) {
 		n, _ := readInParts(t, r)
 		require.Equal(t, 20000, n)
 
-		runEach(t, s, "set lock_timeout = '1s'", "insert into t select generate_series(1, 5000) on conflict do nothing")
+		sqltest.RunEach(t, s, "set lock_timeout = '1s'", "insert into t select generate_series(1, 5000) on conflict do nothing")
 		const locking = "select from t for update"
 		_, err = s.Run(t.Context(), locking)
 		require.Equal(t, sqlstate.OutOfMemory, sqlstate.Of(err))
 		others.Release()
 		_, err = s.Run(t.Context(), locking)
-		runEach(t, s, "select")
+		sqltest.RunEach(t, s, "select")
 		require.NoError(t, err)
 		require.Zero(t, e.Memory().Used())
 	})
@@ -99,7 +100,7 @@ func TestResultsWithoutMemory(t *testing.T) {
 // A cached plan refers to its version of the catalog, with all tables. Old versions are freed although their texts never come again.
 func TestOldCatalogVersionsAreFreed(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 1).engines[0]
+		e := boot(t, 1, 1).Engines[0]
 		s := e.Session()
 		defer s.Close(t.Context())
 		var versions []weak.Pointer[catalog.Schema]
@@ -128,7 +129,7 @@ func TestOldCatalogVersionsAreFreed(t *testing.T) {
 func TestRepeatedMatchesBeyondMemory(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 1)
-		e, err := query.New(w.Node(1), w.clients[0], query.Options{MemoryBytes: 1 << 20, TempDir: t.TempDir()})
+		e, err := query.New(w.Node(1), w.Clients[0], query.Options{MemoryBytes: 1 << 20, TempDir: t.TempDir()})
 		require.NoError(t, err)
 		e.KeepChanged(64 << 10)
 		s := e.Session()
@@ -149,7 +150,7 @@ func TestRepeatedMatchesBeyondMemory(t *testing.T) {
 // A statement whose syntax tree would not fit is refused before it is parsed, by each way to the parser.
 func TestLongStatementIsRefused(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 1).engines[0]
+		e := boot(t, 1, 1).Engines[0]
 		s := e.Session()
 		defer s.Close(t.Context())
 		s.Streams = true

@@ -1,10 +1,14 @@
 package query_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
+)
 
 // A role sees the time of other roles' statements, but neither their texts nor the nodes' functions.
 func TestAccountHidesOtherRolesStatements(t *testing.T) {
-	playAlone(t, []step{
+	sqltest.PlayAlone(t, []step{
 		{"create role reader login", nil},
 		{"select count(*) from pg_sleep(1)", []string{"1"}},
 		{"select state, time from phantom_stat_time where query like '%pg_sleep%' and time > 100", []string{"clock|1000"}},

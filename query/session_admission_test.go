@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -31,9 +32,9 @@ func TestUpsertInChunks(t *testing.T) {
 			e.KeepChanged(10_000)
 			s := e.Session()
 			defer s.Close(t.Context())
-			runEach(t, s, "create table parents (id int primary key)", "insert into parents values (0), (1)",
+			sqltest.RunEach(t, s, "create table parents (id int primary key)", "insert into parents values (0), (1)",
 				"create table t (id int primary key, n int references parents, u int unique)")
-			runEach(t, s, strings.SplitAfterN(setup, "$$;", 2)...)
+			sqltest.RunEach(t, s, strings.SplitAfterN(setup, "$$;", 2)...)
 			const again = " on conflict (id) do update set n = 1"
 			for _, c := range []struct{ sql, want string }{
 				{"insert into t select g % 4500, 0, g from generate_series(1, 9000) g on conflict do nothing", ""},
@@ -44,9 +45,9 @@ func TestUpsertInChunks(t *testing.T) {
 				{"insert into t select g, 0, -g from generate_series(4000, 8999) g" + again, ""},
 				{"select concat_ws(' ', count(*), sum(n)) from t", "9000 500"},
 			} {
-				runEach(t, s, "begin")
-				require.Equal(t, c.want, strings.Join(<-later(t, s, c.sql), ""), c.sql)
-				runEach(t, s, "commit")
+				sqltest.RunEach(t, s, "begin")
+				require.Equal(t, c.want, strings.Join(<-sqltest.Later(t, s, c.sql), ""), c.sql)
+				sqltest.RunEach(t, s, "commit")
 			}
 		})
 	}
@@ -55,10 +56,10 @@ func TestUpsertInChunks(t *testing.T) {
 // Transactions that queue for one row wait at the gate instead, all commit, and one that may not wait is refused before it has begun.
 func TestContendedTransactionsWaitAtGate(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := bootWaiting(t, 1, 1).engines[0]
+		e := bootWaiting(t, 1, 1).Engines[0]
 		s := e.Session()
 		defer s.Close(t.Context())
-		runEach(t, s, "create table t (id int primary key, n int)", "insert into t values (1, 0)", "set admission_timeout = '1ms'")
+		sqltest.RunEach(t, s, "create table t (id int primary key, n int)", "insert into t values (1, 0)", "set admission_timeout = '1ms'")
 		const update = "update t set n = n + 1 where id = 1"
 		var clients sync.WaitGroup
 		for range 40 {
@@ -66,17 +67,17 @@ func TestContendedTransactionsWaitAtGate(t *testing.T) {
 				s := e.Session()
 				defer s.Close(t.Context())
 				for range 15 {
-					runEach(t, s, "begin isolation level read committed", update, "select pg_sleep(0.002)", "commit")
+					sqltest.RunEach(t, s, "begin isolation level read committed", update, "select pg_sleep(0.002)", "commit")
 				}
 			})
 		}
 		time.Sleep(500 * time.Millisecond) // virtual time, for the gate to see the contention
 		waiting, _, _ := e.Admission()
 		assert.Greater(t, waiting, 20)
-		assert.Equal(t, []string{"!53000"}, <-later(t, s, update))
-		runEach(t, s, "insert into t values (2, 0)", "select * from t")
+		assert.Equal(t, []string{"!53000"}, <-sqltest.Later(t, s, update))
+		sqltest.RunEach(t, s, "insert into t values (2, 0)", "select * from t")
 		clients.Wait()
-		require.Equal(t, "600", said(t, s, "select n from t where id = 1"))
+		require.Equal(t, "600", sqltest.FirstColumn(t, s, "select n from t where id = 1"))
 	})
 }
 
@@ -91,11 +92,11 @@ func TestLargeUpsertDoesNotSeeItsWrites(t *testing.T) {
 		"with r as (" + upsert + "v = 2 returning id, (select v from w where id = 1) as old) insert into seen select * from r where old <> 0",
 	} {
 		virtualtime.Run(t, sql[len(upsert):][:8], func(t *testing.T) {
-			s := bootWaiting(t, 1, 1).engines[0].Session()
+			s := bootWaiting(t, 1, 1).Engines[0].Session()
 			defer s.Close(t.Context())
-			runEach(t, s, "create table w (id int primary key, v bigint)", "create table seen (id int, v bigint)", "insert into w select g, 0 from generate_series(1, 9000) g",
+			sqltest.RunEach(t, s, "create table w (id int primary key, v bigint)", "create table seen (id int, v bigint)", "insert into w select g, 0 from generate_series(1, 9000) g",
 				"create function first_value_of_w() returns bigint stable language plpgsql as $$ begin return (select v from w where id = 1); end $$", sql)
-			require.Equal(t, "1 0", said(t, s, "select count(distinct v) || ' ' || (select count(*) from seen) from w"))
+			require.Equal(t, "1 0", sqltest.FirstColumn(t, s, "select count(distinct v) || ' ' || (select count(*) from seen) from w"))
 		})
 	}
 }

@@ -15,15 +15,15 @@ import (
 func TestLiveNodeLosesAdvisoryLocksWithItsLease(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 1)
-		w.engines[2].KeepAdvisoryLocks(time.Second)
-		sessions := w.sessions(t)
+		w.Engines[2].KeepAdvisoryLocks(time.Second)
+		sessions := w.Sessions(t)
 		s, holder := sessions[0], sessions[2]
 		play(t, holder, []step{{"create table t (id int)", nil}, {"select pg_advisory_lock(1)", nil}})
 		for range 2 {
 			play(t, s, []step{{"select pg_try_advisory_lock(1)", []string{"f"}}})
 			time.Sleep(1500 * time.Millisecond)
 		}
-		w.engines[2].Advisory().FreezeLease()
+		w.Engines[2].Advisory().FreezeLease()
 		time.Sleep(1500 * time.Millisecond)
 		view, _ := w.Node(1).View()
 		node, _ := view.Node(w.Node(3).ID())
@@ -37,8 +37,8 @@ func TestLiveNodeLosesAdvisoryLocksWithItsLease(t *testing.T) {
 func TestRenewalDoesNotAbortChangeOfAdvisoryLock(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 1)
-		e, other := w.engines[0], w.engines[2]
-		play(t, w.sessions(t)[2], []step{{"select pg_advisory_lock(1)", nil}})
+		e, other := w.Engines[0], w.Engines[2]
+		play(t, w.Sessions(t)[2], []step{{"select pg_advisory_lock(1)", nil}})
 		renew := func() error { return other.RenewAdvisoryLeaseAmongOthers(t.Context()) }
 		for range 2 { // the first change makes the claim
 			time.Sleep(time.Second) // new leases of shards push commits ahead for a while, whatever is read
@@ -53,10 +53,10 @@ func TestRenewalDoesNotAbortChangeOfAdvisoryLock(t *testing.T) {
 func TestExpiredAdvisoryLeaseKeepsIndexBuild(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 1)
-		s := w.sessions(t)[0]
+		s := w.Sessions(t)[0]
 		play(t, s, []step{{"create table t (a int)", nil}, {"create table u (a int)", nil}})
 		for i, table := range []string{"t", "u"} { // at least one of the two nodes does not maintain the catalog
-			e := w.engines[i]
+			e := w.Engines[i]
 			e.KeepAdvisoryLocks(time.Second)
 			holder := e.Session()
 			play(t, holder, []step{{"select pg_advisory_xact_lock(1)", nil}})
@@ -64,12 +64,12 @@ func TestExpiredAdvisoryLeaseKeepsIndexBuild(t *testing.T) {
 			require.NoError(t, e.BeginIndex(t.Context(), table, w.Node(i+1).Epoch()))
 		}
 		time.Sleep(1500 * time.Millisecond)
-		for _, e := range w.engines[:2] {
+		for _, e := range w.Engines[:2] {
 			left, err := e.Advisory().LeaseLeft(t.Context())
 			require.NoError(t, err)
 			require.Negative(t, left)
 		}
-		for _, e := range w.engines {
+		for _, e := range w.Engines {
 			require.NoError(t, e.Maintain(t.Context(), 1<<30))
 		}
 		// The unfinished indexes are unique.
@@ -81,7 +81,7 @@ func TestExpiredAdvisoryLeaseKeepsIndexBuild(t *testing.T) {
 func TestSingleNodeRenewsItsAdvisoryLease(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 1, 1)
-		e, s := w.engines[0], w.sessions(t)[0]
+		e, s := w.Engines[0], w.Sessions(t)[0]
 		e.KeepAdvisoryLocks(time.Second)
 		play(t, s, []step{{"select pg_advisory_lock(1)", nil}})
 		require.NoError(t, e.RenewAdvisoryLeaseAmongOthers(t.Context()))
@@ -96,9 +96,9 @@ func TestSingleNodeRenewsItsAdvisoryLease(t *testing.T) {
 func TestNewTermAbortsRemovalOfItsClaims(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 1)
-		e, other := w.engines[0], w.engines[2]
+		e, other := w.Engines[0], w.Engines[2]
 		other.KeepAdvisoryLocks(time.Second)
-		play(t, w.sessions(t)[2], []step{{"select pg_advisory_lock(1)", nil}})
+		play(t, w.Sessions(t)[2], []step{{"select pg_advisory_lock(1)", nil}})
 		_, err := e.Advisory().ClaimFor(t.Context(), other.Advisory(), func() error { return nil })
 		require.NoError(t, err)
 		other.Advisory().FreezeLease()

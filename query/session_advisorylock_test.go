@@ -12,16 +12,17 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
 // The timeout of a lease renewal is not that of the statement, which has none.
 func TestSlowLeaseRenewalAsksForARetry(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 1)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{{"select pg_try_advisory_xact_lock(1)", []string{"t"}}})
-		resume := w.engines[0].Advisory().StallRenewals()
+		resume := w.Engines[0].Advisory().StallRenewals()
 		time.Sleep(5 * time.Second) // the lease expires
 		play(t, s, []step{{"begin", nil}, {"select 1", []string{"1"}}, {"select pg_advisory_xact_lock(1)", []string{"!40001"}}, {"rollback", nil}})
 		play(t, s, []step{{"select pg_advisory_lock(1)", []string{"!40001"}}})
@@ -38,7 +39,7 @@ func TestAdvisoryLockExcludes(t *testing.T) {
 		var inside, entered atomic.Int64
 		for i := range 6 {
 			work.Go(func() {
-				s := w.engines[i%3].Session()
+				s := w.Engines[i%3].Session()
 				defer s.Close(t.Context())
 				for range 5 {
 					_, err := s.Run(t.Context(), "select pg_advisory_lock(1)")
@@ -82,12 +83,12 @@ func TestAdvisoryLockExcludes(t *testing.T) {
 func TestAdvisoryLockDeadlock(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 1)
-		s, other := w.engines[0].Session(), w.engines[1].Session()
+		s, other := w.Engines[0].Session(), w.Engines[1].Session()
 		defer s.Close(t.Context())
 		defer other.Close(t.Context())
 		play(t, s, []step{{"select pg_advisory_lock(1)", nil}})
 		play(t, other, []step{{"select pg_advisory_lock(2)", nil}})
-		first, second := later(t, s, "select pg_advisory_lock(2)"), later(t, other, "select pg_advisory_lock(1)")
+		first, second := sqltest.Later(t, s, "select pg_advisory_lock(2)"), sqltest.Later(t, other, "select pg_advisory_lock(1)")
 		select {
 		case a := <-first:
 			require.Equal(t, []string{"!40P01"}, a)
@@ -105,10 +106,10 @@ func TestAdvisoryLockDeadlock(t *testing.T) {
 func TestAdvisoryLocksOfDeadNode(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 1)
-		for _, e := range w.engines {
+		for _, e := range w.Engines {
 			e.KeepAdvisoryLocks(2 * time.Second)
 		}
-		s, dies := w.engines[0].Session(), w.engines[2].Session()
+		s, dies := w.Engines[0].Session(), w.Engines[2].Session()
 		defer s.Close(t.Context())
 		defer dies.Close(t.Context())
 		play(t, dies, []step{{"select pg_advisory_lock(1)", nil}})

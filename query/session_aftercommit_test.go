@@ -16,8 +16,8 @@ import (
 func TestLateNotificationsDoNotFailCommit(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 1)
-		w.engines[0].KeepNotifications(0) // all commits are late
-		s := w.engines[0].Session()
+		w.Engines[0].KeepNotifications(0) // all commits are late
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{{"create table t (a int)", nil}})
 		var warnings []string
@@ -34,7 +34,7 @@ func TestLateNotificationsDoNotFailCommit(t *testing.T) {
 func TestChainDoesNotFailCommit(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 1)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{{"begin", nil}})
 		w.Fence(1)

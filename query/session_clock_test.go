@@ -25,7 +25,7 @@ func TestStatementsAfterClocksAreCorrected(t *testing.T) {
 				require.NoError(t, err)
 				o.Clock = clock
 			})
-			holder, other := w.engines[0].Session(), w.engines[1].Session()
+			holder, other := w.Engines[0].Session(), w.Engines[1].Session()
 			defer holder.Close(t.Context())
 			defer other.Close(t.Context())
 			other.OnNotification(func() {})

@@ -12,7 +12,7 @@ func TestSessionInformation(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
 		ask := "select current_user, session_user, current_database(), pg_backend_pid(), inet_server_port(), current_schema, current_schemas(true)"
-		s, other := w.engines[0].Session(), w.engines[0].Session()
+		s, other := w.Engines[0].Session(), w.Engines[0].Session()
 		other.Client = query.Client{User: "ann", Database: "shop", Backend: 7, ServerPort: 5432}
 		play(t, s, []step{{"create table who (id int primary key, by text default current_user)", nil}, {ask, []string{"phantom|phantom|phantom|0|NULL|public|{pg_catalog,public}"}}})
 		put, all := "insert into who (id) values ((select count(*) from who)) returning by", "select id from who where by = user"
@@ -34,7 +34,7 @@ func TestSessionInformation(t *testing.T) {
 func TestSettingsAgree(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
-		s, other := w.engines[0].Session(), w.engines[0].Session()
+		s, other := w.Engines[0].Session(), w.Engines[0].Session()
 		if err := s.SetInitial("application_name", "tests"); err != nil {
 			t.Fatal(err)
 		}
@@ -65,7 +65,7 @@ func TestSettingsAgree(t *testing.T) {
 func TestSettingsOfDumps(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
-		play(t, w.engines[0].Session(), []step{
+		play(t, w.Engines[0].Session(), []step{
 			{"set lock_timeout = 0", nil}, {"set check_function_bodies = false", nil}, {"set xmloption = content", nil}, {"set row_security = off", nil},
 			{"set default_tablespace = ''", nil}, {"set default_table_access_method = heap", nil}, {"set synchronous_commit = off", nil},
 			{"show check_function_bodies", []string{"off"}}, {"show synchronous_commit", []string{"off"}}, {"show default_tablespace", []string{""}},

@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -21,12 +22,12 @@ import (
 func bootTight(t *testing.T, nodes int, changeBytes int64) (engines []*query.Engine) {
 	w := bootWaiting(t, nodes, 1)
 	for i := range nodes {
-		e, err := query.New(w.Node(i+1), w.clients[i], query.Options{MemoryBytes: 1 << 20, ReadCommitted: true, TempDir: t.TempDir()})
+		e, err := query.New(w.Node(i+1), w.Clients[i], query.Options{MemoryBytes: 1 << 20, ReadCommitted: true, TempDir: t.TempDir()})
 		require.NoError(t, err)
 		e.KeepChanged(changeBytes)
 		engines = append(engines, e)
 	}
-	runEach(t, streamingSession(t, engines[0]), "create table t (id int primary key, n int)", "create index on t (n)", "create table u (id int, s text)",
+	sqltest.RunEach(t, streamingSession(t, engines[0]), "create table t (id int primary key, n int)", "create index on t (n)", "create table u (id int, s text)",
 		"insert into t select g, g from generate_series(0, 9) g", "create table keys (id int primary key)")
 	return engines
 }
@@ -54,7 +55,7 @@ func requireAllEnd(t *testing.T, e *query.Engine, all []<-chan []string) {
 func keepMemory(t *testing.T, e *query.Engine, kib int) []*query.Session {
 	list := []*query.Session{streamingSession(t, e), streamingSession(t, e)}
 	for i, part := range []int{1000, kib - 1000} {
-		runEach(t, list[i], "begin", fmt.Sprintf("insert into u select 0, repeat('x', 10000) from generate_series(1, %d)", part/10))
+		sqltest.RunEach(t, list[i], "begin", fmt.Sprintf("insert into u select 0, repeat('x', 10000) from generate_series(1, %d)", part/10))
 	}
 	return list
 }
@@ -76,15 +77,15 @@ func TestWaitingStatementsReturnTheirReservations(t *testing.T) {
 		virtualtime.Run(t, name, func(t *testing.T) {
 			e := bootTight(t, 1, 4<<20)[0]
 			holder := streamingSession(t, e)
-			runEach(t, holder, "create table wide (g int primary key, s text)", "insert into wide "+wideRows, "begin", c.hold)
+			sqltest.RunEach(t, holder, "create table wide (g int primary key, s text)", "insert into wide "+wideRows, "begin", c.hold)
 			var all []<-chan []string
 			for range 20 {
-				all = append(all, later(t, streamingSession(t, e), c.wait))
+				all = append(all, sqltest.Later(t, streamingSession(t, e), c.wait))
 			}
 			require.Zero(t, waitingAt(e))
-			all = append(all, later(t, streamingSession(t, e), wideRows+" order by 2, 1"))
+			all = append(all, sqltest.Later(t, streamingSession(t, e), wideRows+" order by 2, 1"))
 			require.Zero(t, waitingAt(e))
-			runEach(t, holder, "insert into u "+wideRows, "commit")
+			sqltest.RunEach(t, holder, "insert into u "+wideRows, "commit")
 			requireAllEnd(t, e, all)
 		})
 	}
@@ -129,16 +130,16 @@ func TestCycleThroughMemoryAndLocksEnds(t *testing.T) {
 				var blocked, starved []<-chan []string
 				for i, e := range engines[:2] {
 					holders = append(holders, streamingSession(t, e))
-					runEach(t, holders[i], fmt.Sprintf("create table t%d ()", i), "begin", fmt.Sprintf(lock, i))
+					sqltest.RunEach(t, holders[i], fmt.Sprintf("create table t%d ()", i), "begin", fmt.Sprintf(lock, i))
 				}
 				var keepers []*query.Session
 				for i, e := range engines[:2] {
 					keepers = append(keepers, keepMemory(t, e, kib)[1])
-					starved = append(starved, later(t, holders[i], "insert into u "+wideRows))
+					starved = append(starved, sqltest.Later(t, holders[i], "insert into u "+wideRows))
 					require.Equal(t, 1, waitingAt(e), "no session waits for it yet")
 				}
 				for i, s := range keepers {
-					blocked = append(blocked, later(t, s, fmt.Sprintf(lock, 1-i)))
+					blocked = append(blocked, sqltest.Later(t, s, fmt.Sprintf(lock, 1-i)))
 				}
 				for i, e := range engines[:2] {
 					require.Zero(t, waitingAt(e))
@@ -156,14 +157,14 @@ func TestOnlySmallStatementsPassKeptMemory(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		e := bootTight(t, 1, 256<<10)[0]
 		other := streamingSession(t, e)
-		runEach(t, other, "create table wide as "+wideRows, "set admission_timeout = '1s'")
+		sqltest.RunEach(t, other, "create table wide as "+wideRows, "set admission_timeout = '1s'")
 		holders := keepMemory(t, e, 1950)
 		var all []<-chan []string
 		for range 17 {
-			all = append(all, later(t, streamingSession(t, e), "insert into u "+wideRows))
+			all = append(all, sqltest.Later(t, streamingSession(t, e), "insert into u "+wideRows))
 		}
 		require.Equal(t, 17, waitingAt(e))
-		runEach(t, other, "update t set n = 20 where id in (2, 3)", "update t set n = 21 where n = 1", "delete from t where id between 4 and 5",
+		sqltest.RunEach(t, other, "update t set n = 20 where id in (2, 3)", "update t set n = 21 where n = 1", "delete from t where id between 4 and 5",
 			"insert into u select n, '' from t where id > 7", "insert into t select generate_series(10, 14) on conflict do nothing", "select count(*) from u")
 		for _, c := range []struct{ begin, sql string }{
 			{"select", wideRows},
@@ -172,13 +173,13 @@ func TestOnlySmallStatementsPassKeptMemory(t *testing.T) {
 			{"select", "do $$ begin for i in 1..200 loop insert into keys values (-i); end loop; end $$"},
 			{"set transaction isolation level serializable", "do $$ begin for i in 1..900 loop perform from t where id = 2 * i; end loop; end $$"},
 		} {
-			runEach(t, other, "begin", c.begin)
-			require.Equal(t, []string{"!53200"}, <-later(t, other, c.sql), c.sql)
+			sqltest.RunEach(t, other, "begin", c.begin)
+			require.Equal(t, []string{"!53200"}, <-sqltest.Later(t, other, c.sql), c.sql)
 			run(t, other, "rollback")
 		}
 		run(t, holders[0], "rollback")
 		requireAllEnd(t, e, all)
-		require.Equal(t, "512 0", said(t, other, "select count(*) || ' ' || (select count(*) from keys) from u"))
+		require.Equal(t, "512 0", sqltest.FirstColumn(t, other, "select count(*) || ' ' || (select count(*) from keys) from u"))
 	})
 }
 
@@ -187,12 +188,12 @@ func TestNewTransactionsWaitBeforeOpenOnes(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		e := bootTight(t, 1, 256<<10)[0]
 		fresh, open := streamingSession(t, e), streamingSession(t, e)
-		runEach(t, open, "begin", "select from t where id = 0 for update")
+		sqltest.RunEach(t, open, "begin", "select from t where id = 0 for update")
 		holders := keepMemory(t, e, 1300)
 		run(t, fresh, "begin")
-		done := later(t, fresh, "insert into keys select generate_series(1, 600)")
+		done := sqltest.Later(t, fresh, "insert into keys select generate_series(1, 600)")
 		require.Equal(t, 1, waitingAt(e))
-		runEach(t, open, "insert into u "+wideRows, "commit")
+		sqltest.RunEach(t, open, "insert into u "+wideRows, "commit")
 		run(t, holders[0], "rollback")
 		require.Empty(t, <-done)
 	})
@@ -204,7 +205,7 @@ func TestSlowReadersKeepLittle(t *testing.T) {
 		e := bootTight(t, 1, 4<<20)[0]
 		var all []<-chan []string
 		for i := range 10 {
-			all = append(all, later(t, streamingSession(t, e), fmt.Sprintf("select repeat('x', 30000), (select pg_sleep(%d)) from generate_series(1, 30)", 1+i)))
+			all = append(all, sqltest.Later(t, streamingSession(t, e), fmt.Sprintf("select repeat('x', 30000), (select pg_sleep(%d)) from generate_series(1, 30)", 1+i)))
 		}
 		requireAllEnd(t, e, all)
 		require.Less(t, e.Memory().Used(), int64(2<<20))
@@ -215,9 +216,9 @@ func TestSlowReadersKeepLittle(t *testing.T) {
 func TestLeaseholderBoundsLocks(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 1, func(o *txn.Options) { o.MaxLocks = 1000 })
-		large, other := streamingSession(t, w.engines[0]), streamingSession(t, w.engines[1])
+		large, other := streamingSession(t, w.Engines[0]), streamingSession(t, w.Engines[1])
 		const begin = "begin isolation level read committed"
-		runEach(t, large, "create table t (id int primary key)", "insert into t select generate_series(1, 2000)", begin, "select from t where id <= 1500 for update")
+		sqltest.RunEach(t, large, "create table t (id int primary key)", "insert into t select generate_series(1, 2000)", begin, "select from t where id <= 1500 for update")
 		list := []string{
 			"select from t where id > 1500 for update", "insert into t select generate_series(3001, 3500)",
 			"do $$ begin for i in 1501..2000 loop delete from t where id = i; end loop; end $$",
@@ -227,6 +228,6 @@ func TestLeaseholderBoundsLocks(t *testing.T) {
 		}
 		run(t, large, "commit")
 		time.Sleep(time.Second) // virtual time, for the release of its locks
-		runEach(t, other, append([]string{begin}, list...)...)
+		sqltest.RunEach(t, other, append([]string{begin}, list...)...)
 	})
 }

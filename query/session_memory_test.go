@@ -32,7 +32,7 @@ func streamingSession(t *testing.T, e *query.Engine) *query.Session {
 // The memory with which functions and procedures work counts, although their results are short.
 func TestWorkingMemoryCounts(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 1).engines[0]
+		e := boot(t, 1, 1).Engines[0]
 		s, held := streamingSession(t, e), leaveFree(t, e.Memory(), 256, 8)
 		const zeros = "('[' || repeat('0,', 200000) || '0]')::json"
 		for _, sql := range []string{
@@ -70,7 +70,7 @@ func TestWorkingMemoryCounts(t *testing.T) {
 // What a session keeps counts until it is dropped, in whatever way.
 func TestRetainedMemoryCounts(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 1).engines[0]
+		e := boot(t, 1, 1).Engines[0]
 		s, held := streamingSession(t, e), leaveFree(t, e.RetainedMemory(), 128, 4)
 		long := strings.Repeat("x", 1<<20)
 		for undo, sql := range map[string]string{
@@ -98,7 +98,7 @@ func TestRetainedMemoryCounts(t *testing.T) {
 func TestLocksOfATransactionCount(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 1)
-		e, err := query.New(w.Node(1), w.clients[0], query.Options{MemoryBytes: 1 << 20, TempDir: t.TempDir()})
+		e, err := query.New(w.Node(1), w.Clients[0], query.Options{MemoryBytes: 1 << 20, TempDir: t.TempDir()})
 		require.NoError(t, err)
 		play(t, streamingSession(t, e), []step{
 			{"create table t (i int primary key)", nil},

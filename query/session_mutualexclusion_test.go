@@ -1,7 +1,6 @@
 package query_test
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -17,19 +16,10 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
-
-// sessions returns a session on each node, which ends with the test.
-func (w *testCluster) sessions(t *testing.T) (list []*query.Session) {
-	for _, e := range w.engines {
-		s := e.Session()
-		t.Cleanup(func() { s.Close(context.WithoutCancel(t.Context())) })
-		list = append(list, s)
-	}
-	return list
-}
 
 const beginReadCommitted = "begin isolation level read committed"
 
@@ -38,7 +28,7 @@ const beginReadCommitted = "begin isolation level read committed"
 func TestFunctionsSeeTheLastHolder(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 2)
-		all := w.sessions(t)
+		all := w.Sessions(t)
 		s, other := all[0], all[1]
 		play(t, s, []step{
 			{"create table rooms (id int primary key)", nil}, {"insert into rooms values (1)", nil},
@@ -60,8 +50,8 @@ func TestFunctionsSeeTheLastHolder(t *testing.T) {
 			play(t, other, []step{{"select by_row(), by_number()", nil}})
 			play(t, s, []step{{beginReadCommitted, nil}, {"select by_row(), by_number()", nil}, {"insert into stays values ('first')", nil}})
 			play(t, other, []step{{beginReadCommitted, nil}})
-			second := later(t, other, sql)
-			requireWaits(t, second)
+			second := sqltest.Later(t, other, sql)
+			sqltest.RequireWaits(t, second)
 			play(t, s, []step{{"commit", nil}})
 			require.Equal(t, []string{want}, <-second, sql)
 			play(t, other, []step{{"commit", nil}})
@@ -73,7 +63,7 @@ func TestFunctionsSeeTheLastHolder(t *testing.T) {
 func TestFunctionLocksARowOfItsCaller(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 2)
-		all := w.sessions(t)
+		all := w.Sessions(t)
 		s, other := all[0], all[1]
 		play(t, s, []step{
 			{"create table t (id int primary key, n int)", nil}, {"insert into t values (1, 0)", nil},
@@ -81,8 +71,8 @@ func TestFunctionLocksARowOfItsCaller(t *testing.T) {
 			{beginReadCommitted, nil}, {"update t set n = n + 10", nil},
 		})
 		play(t, other, []step{{beginReadCommitted, nil}})
-		second := later(t, other, "update t set n = n + locked() returning n")
-		requireWaits(t, second)
+		second := sqltest.Later(t, other, "update t set n = n + locked() returning n")
+		sqltest.RequireWaits(t, second)
 		play(t, s, []step{{"commit", nil}})
 		require.Equal(t, []string{"11"}, <-second)
 		play(t, other, []step{{"commit", nil}})
@@ -93,7 +83,7 @@ func TestFunctionLocksARowOfItsCaller(t *testing.T) {
 func TestAdvisoryLocksOfFunctions(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 1, 1)
-		observer := w.sessions(t)[0]
+		observer := w.Sessions(t)[0]
 		play(t, observer, []step{
 			{"create table parent (id int primary key)", nil}, {"create table child (id int references parent on delete cascade)", nil},
 			{"insert into parent values (1)", nil}, {"insert into child values (1)", nil},
@@ -103,7 +93,7 @@ func TestAdvisoryLocksOfFunctions(t *testing.T) {
 		})
 		const held = "select objid from pg_locks where locktype = 'advisory' order by objid"
 		for _, sql := range []string{"select guard()", "delete from parent"} {
-			s := w.engines[0].Session()
+			s := w.Engines[0].Session()
 			play(t, s, []step{{"begin", nil}, {sql, nil}})
 			require.Equal(t, []string{"1", "2"}, rows(run(t, observer, held)), sql)
 			play(t, s, []step{{"commit", nil}})
@@ -119,10 +109,10 @@ func TestAdvisoryLocksOfFunctions(t *testing.T) {
 func TestAdvisoryLockFencesCommits(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWith(t, 3, 1, func(o *cluster.Options) { o.DeadAfter = time.Hour }, func(o *txn.Options) { o.Policy = lock.Detect })
-		for _, e := range w.engines {
+		for _, e := range w.Engines {
 			e.KeepAdvisoryLocks(2 * time.Second)
 		}
-		s := w.sessions(t)[0]
+		s := w.Sessions(t)[0]
 		play(t, s, []step{{"create table t (id int primary key)", nil}})
 		late := []struct {
 			before, sql, want string
@@ -134,17 +124,17 @@ func TestAdvisoryLockFencesCommits(t *testing.T) {
 			{before: "begin; insert into t values (3)", sql: "commit", want: "!57P01"},
 		}
 		for i := range late {
-			late[i].holder = w.sessions(t)[2]
+			late[i].holder = w.Sessions(t)[2]
 			for sql := range strings.SplitSeq(fmt.Sprintf("select pg_advisory_lock(%d); %s", i, late[i].before), ";") {
 				play(t, late[i].holder, []step{{sql, nil}})
 			}
 		}
-		thaw := w.engines[2].Advisory().FreezeLease()
+		thaw := w.Engines[2].Advisory().FreezeLease()
 		ids := []consensus.NodeID{w.Node(1).ID(), w.Node(2).ID(), w.Node(3).ID()}
 		w.Network().Partition(ids[:2], ids[2:])
 		play(t, s, []step{{"select pg_advisory_lock(i) from generate_series(0, 3) i", nil}})
 		w.Network().Heal()
-		next := w.sessions(t)[2]
+		next := w.Sessions(t)[2]
 		awaitSuccess := func(sql string) {
 			require.EventuallyWithT(t, func(c *assert.CollectT) {
 				_, err := next.Run(t.Context(), sql)
@@ -167,14 +157,14 @@ func TestAdvisoryLockFencesCommits(t *testing.T) {
 func TestAdvisoryLockAfterFailedRelease(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 1, 1)
-		s, other := w.sessions(t)[0], w.sessions(t)[0]
+		s, other := w.Sessions(t)[0], w.Sessions(t)[0]
 		play(t, s, []step{{"select pg_advisory_lock(1)", nil}})
 		s.AbandonAdvisoryLocks()
 		play(t, s, []step{{"select pg_advisory_lock(1)", nil}})
-		w.engines[0].RemoveAbandonedClaims(t.Context())
+		w.Engines[0].RemoveAbandonedClaims(t.Context())
 		play(t, other, []step{{"select pg_try_advisory_lock(1)", []string{"f"}}})
 		s.AbandonAdvisoryLocks()
-		w.engines[0].RemoveAbandonedClaims(t.Context())
+		w.Engines[0].RemoveAbandonedClaims(t.Context())
 		play(t, other, []step{{"select pg_try_advisory_lock(1)", []string{"t"}}})
 	})
 }
@@ -183,7 +173,7 @@ func TestAdvisoryLockAfterFailedRelease(t *testing.T) {
 func TestTableLockExcludes(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 2)
-		all := w.sessions(t)
+		all := w.Sessions(t)
 		s, other := all[0], all[1]
 		play(t, s, []step{{"create table t (id int primary key)", nil}, {"create table u (id int)", nil}})
 		for _, level := range []string{"read committed", "repeatable read", "serializable"} {
@@ -191,15 +181,15 @@ func TestTableLockExcludes(t *testing.T) {
 			for _, mode := range []string{"share", "share row exclusive", "access exclusive"} {
 				play(t, s, []step{{"delete from t", nil}, {begin, nil}, {"lock table t in " + mode + " mode", nil}, {"insert into t values (1)", nil}})
 				play(t, other, []step{{begin, nil}})
-				second := later(t, other, "lock table t")
-				requireWaits(t, second)
+				second := sqltest.Later(t, other, "lock table t")
+				sqltest.RequireWaits(t, second)
 				play(t, s, []step{{"commit", nil}})
 				require.Empty(t, <-second, "%s, %s", level, mode)
 				play(t, other, []step{{"select count(*) from t", []string{"1"}}, {"commit", nil}})
 			}
 			play(t, s, []step{{"delete from t", nil}, {begin, nil}, {"lock table t in share mode", nil}, {"select count(*) from t", []string{"0"}}})
 			run(t, s, "insert into u values (1)")
-			require.Empty(t, runAfterCommit(t, s, other, "insert into t values (2)"))
+			require.Empty(t, sqltest.RunAfterCommit(t, s, other, "insert into t values (2)"))
 		}
 	})
 }
@@ -207,7 +197,7 @@ func TestTableLockExcludes(t *testing.T) {
 // A foreign key action reads tables in a statement's own transaction. That must not fix the snapshot of the session's next one.
 func TestTableLockAfterCascadeSeesLastHolder(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		all := bootWaiting(t, 3, 2).sessions(t)
+		all := bootWaiting(t, 3, 2).Sessions(t)
 		s, other := all[0], all[1]
 		play(t, other, []step{
 			{"create table t (id int primary key)", nil}, {"create table parent (id int primary key)", nil},
@@ -217,8 +207,8 @@ func TestTableLockAfterCascadeSeesLastHolder(t *testing.T) {
 			play(t, other, []step{{"delete from t", nil}, {"insert into parent values (1)", nil}, {"insert into child values (1)", nil}, {"delete from parent", nil}})
 			play(t, s, []step{{"begin", nil}, {"lock table t in share mode", nil}, {"insert into t values (1)", nil}})
 			play(t, other, []step{{"begin isolation level " + level, nil}})
-			second := later(t, other, "lock table t")
-			requireWaits(t, second)
+			second := sqltest.Later(t, other, "lock table t")
+			sqltest.RequireWaits(t, second)
 			play(t, s, []step{{"commit", nil}})
 			require.Empty(t, <-second, level)
 			play(t, other, []step{{"select count(*) from t", []string{"1"}}, {"commit", nil}})
@@ -230,7 +220,7 @@ func TestTableLockAfterCascadeSeesLastHolder(t *testing.T) {
 func TestTableLockModes(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 2)
-		all := w.sessions(t)
+		all := w.Sessions(t)
 		s, other := all[0], all[1]
 		play(t, s, []step{{"create table t (id int primary key)", nil}})
 		modes := []struct{ name, conflicts string }{
@@ -257,7 +247,7 @@ func TestTableLockModes(t *testing.T) {
 func TestRowLocksOutsideOfBlock(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 2)
-		all := w.sessions(t)
+		all := w.Sessions(t)
 		s, other := all[0], all[1]
 		play(t, s, []step{
 			{"create table t (id int primary key, n int)", nil}, {"insert into t values (1, 0), (2, 0)", nil},
@@ -267,8 +257,8 @@ func TestRowLocksOutsideOfBlock(t *testing.T) {
 			{"select id from t for update skip locked", []string{"2"}}, {"select id from (select id from t for share skip locked) free", []string{"2"}},
 			{"select n from t where id = 1 for update nowait", []string{"!55P03"}}, {"explain select n from t for update", nil},
 		})
-		second := later(t, other, "select n from t where id = 1 for update")
-		requireWaits(t, second)
+		second := sqltest.Later(t, other, "select n from t where id = 1 for update")
+		sqltest.RequireWaits(t, second)
 		play(t, s, []step{{"commit", nil}})
 		require.Equal(t, []string{"1"}, <-second)
 	})
@@ -278,15 +268,15 @@ func TestRowLocksOutsideOfBlock(t *testing.T) {
 func TestUpsertWaitsForTheRow(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 4)
-		all := w.sessions(t)
+		all := w.Sessions(t)
 		s, other := all[0], all[1]
 		play(t, s, []step{{"create table t (id serial primary key, name text unique, n int)", nil}})
 		const upsert = "insert into t (name, n) values ('a', 0) on conflict (name) do update set n = t.n + 1 returning n"
 		for next, want := range map[string]string{upsert: "12", "delete from t": "0", "update t set name = 'b'": "0"} {
 			play(t, s, []step{{"delete from t", nil}, {upsert, nil}, {beginReadCommitted, nil}, {"update t set n = 10", nil}})
 			play(t, other, []step{{"select from t for update skip locked", nil}, {beginReadCommitted, nil}, {"select 1 from t", nil}})
-			second := later(t, other, upsert)
-			requireWaits(t, second)
+			second := sqltest.Later(t, other, upsert)
+			sqltest.RequireWaits(t, second)
 			play(t, s, []step{{next, nil}, {"commit", nil}})
 			require.Equal(t, []string{want}, <-second, next)
 			play(t, other, []step{{"commit", nil}})
@@ -299,14 +289,14 @@ func TestUpsertWaitsForTheRow(t *testing.T) {
 func TestRowsAreLockedByPrimaryKey(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 4)
-		all := w.sessions(t)
+		all := w.Sessions(t)
 		s, other := all[0], all[1]
 		play(t, s, []step{{"create table t (id int primary key, n int)", nil}, {"insert into t select i, 0 from generate_series(1, 20) i", nil}})
 		for _, sql := range []string{"update t set n = n + 1", "select from t for update", "delete from t"} {
 			play(t, s, []step{{beginReadCommitted, nil}, {"update t set n = 1 where id = 1", nil}})
 			play(t, other, []step{{beginReadCommitted, nil}})
-			second := later(t, other, sql)
-			requireWaits(t, second)
+			second := sqltest.Later(t, other, sql)
+			sqltest.RequireWaits(t, second)
 			play(t, s, []step{{"select count(*) from (select from t for update skip locked) free", []string{"20"}}, {"commit", nil}})
 			require.NotContains(t, <-second, "!40P01", sql)
 			play(t, other, []step{{"commit", nil}})
@@ -321,19 +311,19 @@ func TestOrderedWritersDoNotDeadlock(t *testing.T) {
 		seed := harness.Seed()
 		t.Logf("seed %d (PHANTOM_SEED)", seed)
 		w := bootWaiting(t, 3, 4)
-		play(t, w.sessions(t)[0], []step{{"create table t (id serial primary key, name text unique, n int)", nil}})
+		play(t, w.Sessions(t)[0], []step{{"create table t (id serial primary key, name text unique, n int)", nil}})
 		var work sync.WaitGroup
 		for i := range 6 {
-			s, rng := w.sessions(t)[i%3], rand.New(rand.NewPCG(seed, uint64(i)))
+			s, rng := w.Sessions(t)[i%3], rand.New(rand.NewPCG(seed, uint64(i)))
 			work.Go(func() {
 				for range 25 {
 					block := orderedBlock(rng)
-					assert.NoError(t, runBlock(t.Context(), s, block...), "%q", block)
+					assert.NoError(t, sqltest.RunBlock(t.Context(), s, block...), "%q", block)
 				}
 			})
 		}
 		work.Wait()
-		w.kept(t)
+		w.CheckKeys(t)
 	})
 }
 

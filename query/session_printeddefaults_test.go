@@ -19,7 +19,7 @@ func TestUnchangedDefaultsArePrintedOnce(t *testing.T) {
 		return usual(s, e)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		play(t, boot(t, 1, 0).sessions(t)[0], []step{
+		play(t, boot(t, 1, 0).Sessions(t)[0], []step{
 			{"create table kept (a int default 1)", nil},
 			{"create table changed (a int default 2)", nil},
 			{"select count(adbin) from pg_attrdef", []string{"2"}},

@@ -1,7 +1,6 @@
 package query_test
 
 import (
-	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,17 +9,9 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
-
-// logIn returns a session of a user in the first database.
-func logIn(t *testing.T, e *query.Engine, user string) *query.Session {
-	t.Helper()
-	s, err := e.Connect(t.Context(), query.Client{User: user}, func(*sqlstate.Error) {}, nil)
-	require.NoError(t, err)
-	t.Cleanup(func() { s.Close(context.Background()) })
-	return s
-}
 
 // detailOf runs statements of which only the last fails, and returns its SQLSTATE and detail.
 func detailOf(t *testing.T, s *query.Session, list ...string) string {
@@ -39,7 +30,7 @@ func detailOf(t *testing.T, s *query.Session, list ...string) string {
 func TestFunctionOptionsBeforeUpgrade(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = 2 })
-		s := logIn(t, w.engines[0], "admin")
+		s := sqltest.LogIn(t, w.Engines[0], "admin")
 		play(t, s, []step{
 			{"create user app", nil},
 			{"alter default privileges revoke execute on functions from public", nil},
@@ -61,7 +52,7 @@ func TestFunctionOptionsBeforeUpgrade(t *testing.T) {
 		for _, sql := range needFormat {
 			play(t, s, []step{{sql, nil}})
 		}
-		play(t, logIn(t, w.engines[0], "app"), []step{{"select f()", []string{"1"}}, {"select g()", []string{"!42501"}}})
+		play(t, sqltest.LogIn(t, w.Engines[0], "app"), []step{{"select f()", []string{"1"}}, {"select g()", []string{"!42501"}}})
 	})
 }
 
@@ -69,9 +60,9 @@ func TestFunctionOptionsBeforeUpgrade(t *testing.T) {
 func TestRevokeReachesCachedPlans(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 2, 1)
-		s := logIn(t, w.engines[0], "admin")
+		s := sqltest.LogIn(t, w.Engines[0], "admin")
 		play(t, s, []step{{"create user app", nil}, {"create function f(int) returns int language sql immutable as 'select $1'", nil}})
-		app := logIn(t, w.engines[1], "app")
+		app := sqltest.LogIn(t, w.Engines[1], "app")
 		play(t, app, []step{{"select f(1)", []string{"1"}}, {"select f(2)", []string{"2"}}})
 		play(t, s, []step{{"revoke execute on function f from public", nil}})
 		play(t, app, []step{{"select f(3)", []string{"!42501"}}})
@@ -81,8 +72,8 @@ func TestRevokeReachesCachedPlans(t *testing.T) {
 // Errors at the commit and those of conflicts show a key only to a role that may read it.
 func TestLateErrorsHideKeys(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 1).engines[0]
-		s, other := logIn(t, e, "admin"), logIn(t, e, "admin")
+		e := boot(t, 1, 1).Engines[0]
+		s, other := sqltest.LogIn(t, e, "admin"), sqltest.LogIn(t, e, "admin")
 		play(t, s, []step{
 			{"create role app", nil},
 			{"create table parent (id text primary key, n int)", nil},
@@ -108,10 +99,10 @@ func TestLateErrorsHideKeys(t *testing.T) {
 // A session keeps its role when that is renamed, and does not become another one of the same name.
 func TestSessionOutlivesNameOfRole(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 1).engines[0]
-		s := logIn(t, e, "admin")
+		e := boot(t, 1, 1).Engines[0]
+		s := sqltest.LogIn(t, e, "admin")
 		play(t, s, []step{{"create user app", nil}, {"create table secret (n int)", nil}})
-		app := logIn(t, e, "app")
+		app := sqltest.LogIn(t, e, "app")
 		play(t, s, []step{{"alter role app rename to former", nil}, {"create user app superuser", nil}})
 		play(t, app, []step{{"select current_user, session_user", []string{"former|former"}}, {"table secret", []string{"!42501"}}, {"set role app", []string{"!42501"}}})
 		play(t, s, []step{{"drop role former", nil}})
@@ -124,8 +115,8 @@ func TestSessionOutlivesNameOfRole(t *testing.T) {
 // A client that names no database needs CONNECT on the first one.
 func TestConnectWithoutDatabaseName(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 1).engines[0]
-		play(t, logIn(t, e, "admin"), []step{{"create user app", nil}, {"revoke connect on database phantom from public", nil}})
+		e := boot(t, 1, 1).Engines[0]
+		play(t, sqltest.LogIn(t, e, "admin"), []step{{"create user app", nil}, {"revoke connect on database phantom from public", nil}})
 		_, err := e.Connect(t.Context(), query.Client{User: "app"}, nil, nil)
 		require.Equal(t, sqlstate.InsufficientPrivilege, sqlstate.Of(err))
 	})
@@ -134,17 +125,17 @@ func TestConnectWithoutDatabaseName(t *testing.T) {
 // The temporary tables of other sessions are hidden even from a superuser.
 func TestInformationSchemaHidesTemporaryTables(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 1).engines[0]
+		e := boot(t, 1, 1).Engines[0]
 		const count = "select count(*) from information_schema.tables join information_schema.columns using (table_name) where table_name = 'mine'"
-		play(t, logIn(t, e, "ann"), []step{{"create temporary table mine (n int)", nil}, {count, []string{"1"}}})
-		play(t, logIn(t, e, "bob"), []step{{count, []string{"0"}}})
+		play(t, sqltest.LogIn(t, e, "ann"), []step{{"create temporary table mine (n int)", nil}, {count, []string{"1"}}})
+		play(t, sqltest.LogIn(t, e, "bob"), []step{{count, []string{"0"}}})
 	})
 }
 
 // A temporary table that hides another one can be dropped by its schema, and no materialized view can depend on it.
 func TestTemporaryTableHidesAnother(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		play(t, logIn(t, boot(t, 1, 1).engines[0], "admin"), []step{
+		play(t, sqltest.LogIn(t, boot(t, 1, 1).Engines[0], "admin"), []step{
 			{"create table t as select 1 as n", nil},
 			{"create temporary table t (n int)", nil},
 			{"create materialized view m as select * from t", []string{"!0A000"}},
@@ -157,13 +148,13 @@ func TestTemporaryTableHidesAnother(t *testing.T) {
 // A search path that names pg_temp last keeps a caller's temporary table from a function, whoever owns that.
 func TestTemporaryTableKeepsItsPlaceInSearchPath(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 1).engines[0]
-		play(t, logIn(t, e, "admin"), []step{
+		e := boot(t, 1, 1).Engines[0]
+		play(t, sqltest.LogIn(t, e, "admin"), []step{
 			{"create user ann", nil}, {"create user keeper", nil}, {"create table t as select 1 as n", nil}, {"grant all on t to public", nil},
 			{"create function f() returns int security definer set search_path = public, pg_temp language sql as 'select n from t'", nil},
 			{"alter function f owner to keeper", nil},
 		})
-		play(t, logIn(t, e, "ann"), []step{
+		play(t, sqltest.LogIn(t, e, "ann"), []step{
 			{"create temporary table t as select 2 as n", nil},
 			{"select n from t", []string{"2"}},
 			{"select f()", []string{"1"}},
@@ -179,13 +170,13 @@ func TestTemporaryTableKeepsItsPlaceInSearchPath(t *testing.T) {
 // Naming a sequence needs USAGE on its schema, also in a cached plan. A default, a view and an OID do not name it.
 func TestSequenceNeedsItsSchema(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 1).engines[0]
-		play(t, logIn(t, e, "admin"), []step{
+		e := boot(t, 1, 1).Engines[0]
+		play(t, sqltest.LogIn(t, e, "admin"), []step{
 			{"create user app", nil}, {"create schema closed", nil}, {"create sequence closed.s cache 1", nil}, {"create sequence s", nil},
 			{"create table t (n int default nextval('closed.s'))", nil}, {"create view v as select nextval('closed.s')", nil},
 			{"grant all on closed.s, s, t, v to app", nil},
 		})
-		play(t, logIn(t, e, "app"), []step{
+		play(t, sqltest.LogIn(t, e, "app"), []step{
 			{"select nextval('public.s')", []string{"1"}},
 			{"select nextval('closed.s')", []string{"!42501"}},
 			{"select setval('closed.s'::regclass, 9)", []string{"!42501"}},
@@ -200,9 +191,9 @@ func TestSequenceNeedsItsSchema(t *testing.T) {
 // DROP ROLE sees what its transaction has done to the role's objects.
 func TestDropRoleAfterItsObjects(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
-		runEach(t, s, "create role r", "create table t (a int)", "grant select on t to r", "begin", "drop table t", "drop role r", "commit")
-		runEach(t, s, "create role r", "begin", "create table t (a int)", "grant select on t to r")
+		s := boot(t, 1, 1).Engines[0].Session()
+		sqltest.RunEach(t, s, "create role r", "create table t (a int)", "grant select on t to r", "begin", "drop table t", "drop role r", "commit")
+		sqltest.RunEach(t, s, "create role r", "begin", "create table t (a int)", "grant select on t to r")
 		play(t, s, []step{{"drop role r", []string{"!2BP01"}}})
 	})
 }

@@ -17,7 +17,7 @@ func TestSearchPath(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 2, 0)
 		ctx := t.Context()
-		a, b := w.engines[0].Session(), w.engines[1].Session()
+		a, b := w.Engines[0].Session(), w.Engines[1].Session()
 		play(t, a, []step{
 			{"create schema one", nil}, {"create schema two", nil}, {"create table one.t (id int primary key, v text)", nil},
 			{"create table two.t (id int primary key, v text)", nil}, {"insert into one.t values (1, 'one')", nil}, {"insert into two.t values (1, 'two')", nil},
@@ -48,7 +48,7 @@ func TestSearchPath(t *testing.T) {
 		play(t, b, []step{{"set search_path to one, two", nil}})
 		require.Eventually(t, func() bool {
 			play(t, b, []step{{"select * from u", []string{"two"}}})
-			leased, err := w.engines[1].Leased(ctx)
+			leased, err := w.Engines[1].Leased(ctx)
 			return err == nil && leased
 		}, time.Minute, time.Millisecond)
 		play(t, a, []step{{"create table one.u (v text)", nil}})
@@ -60,7 +60,7 @@ func TestSearchPath(t *testing.T) {
 func TestOwnSchema(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 0)
-		ann := enter(t, w.engines[0], "shop")
+		ann := enter(t, w.Engines[0], "shop")
 		play(t, ann.Session, []step{
 			{"create schema authorization ann", nil}, {"create table t (id int primary key)", nil}, {"select 't'::regclass, current_schema", []string{"t|ann"}},
 			{"select * from public.t", []string{"!42P01"}}, {"select * from ann.t", []string{}},

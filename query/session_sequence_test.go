@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
 // No number of a sequence is given out twice, by however many sessions on however many nodes, also while it is set to
@@ -20,7 +21,7 @@ import (
 func TestSequenceNumbersAreUnique(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 1)
-		play(t, w.engines[0].Session(), []step{{"create sequence q", nil}, {"create sequence strict cache 1", nil}})
+		play(t, w.Engines[0].Session(), []step{{"create sequence q", nil}, {"create sequence strict cache 1", nil}})
 		const each = 60
 		var mu sync.Mutex
 		seen := map[string][]int{}
@@ -28,7 +29,7 @@ func TestSequenceNumbersAreUnique(t *testing.T) {
 		var work sync.WaitGroup
 		for i := range 6 {
 			work.Go(func() {
-				s := w.engines[i%3].Session()
+				s := w.Engines[i%3].Session()
 				random := rand.New(rand.NewPCG(1, uint64(i)))
 				for j := range each {
 					name := []string{"q", "strict"}[j%2]
@@ -74,7 +75,7 @@ func TestSequenceNumbersAreUnique(t *testing.T) {
 func TestStrictSequence(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 2, 1)
-		s := []*query.Session{w.engines[0].Session(), w.engines[1].Session()}
+		s := []*query.Session{w.Engines[0].Session(), w.Engines[1].Session()}
 		play(t, s[0], []step{{"create sequence q cache 1", nil}})
 		for i := range 20 {
 			play(t, s[i%2], []step{{"select nextval('q')", []string{strconv.Itoa(i + 1)}}})
@@ -85,7 +86,7 @@ func TestStrictSequence(t *testing.T) {
 // On one node, a sequence has no gaps, and ALTER SEQUENCE continues after the last number that was given out.
 func TestSequenceOnOneNode(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 1).engines[0]
+		e := boot(t, 1, 1).Engines[0]
 		s := e.Session()
 		play(t, s, []step{{"create sequence q", nil}})
 		for i := range 50 {
@@ -101,10 +102,10 @@ func TestSequenceOnOneNode(t *testing.T) {
 func TestNextvalBehindAWaiterIsCanceled(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 1, 1)
-		owner, first, second := w.sessions(t)[0], w.sessions(t)[0], w.sessions(t)[0]
+		owner, first, second := w.Sessions(t)[0], w.Sessions(t)[0], w.Sessions(t)[0]
 		play(t, owner, []step{{"create sequence q", nil}, {"begin", nil}, {"alter sequence q restart with 7", nil}})
-		waiting := later(t, first, "select nextval('q')")
-		requireWaits(t, waiting)
+		waiting := sqltest.Later(t, first, "select nextval('q')")
+		sqltest.RequireWaits(t, waiting)
 		play(t, second, []step{{"set statement_timeout = '20ms'", nil}, {"select nextval('q')", []string{"!57014"}}})
 		play(t, owner, []step{{"commit", nil}})
 		require.Equal(t, []string{"7"}, <-waiting)

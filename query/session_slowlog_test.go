@@ -12,6 +12,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -37,7 +38,7 @@ func (l *sharedLog) take() []string {
 
 func (w *forwardingCluster) logOfOrigin() *sharedLog {
 	l := new(sharedLog)
-	w.engines[w.origin-1].SetLogger(slog.New(slog.NewTextHandler(l, nil)))
+	w.Engines[w.origin-1].SetLogger(slog.New(slog.NewTextHandler(l, nil)))
 	return l
 }
 
@@ -45,14 +46,14 @@ func TestSlowStatementsAreLogged(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootForwarding(t)
 		log := w.logOfOrigin()
-		runEach(t, w.far, "select pg_sleep(2)", "set log_min_duration_statement = '0.5s'", "select pg_sleep(0.4)", "prepare nap as select pg_sleep(1)")
+		sqltest.RunEach(t, w.far, "select pg_sleep(2)", "set log_min_duration_statement = '0.5s'", "select pg_sleep(0.4)", "prepare nap as select pg_sleep(1)")
 		require.Empty(t, log.take())
 		p, err := w.far.Prepare(t.Context(), "select pg_sleep($1), $2::text, $3::int", nil)
 		require.NoError(t, err)
 		_, err = w.far.RunPrepared(t.Context(), p, []value.Value{value.NewText("0.5"), value.NewText("it's"), {}})
 		require.NoError(t, err)
-		runEach(t, w.far, "execute nap", "set statement_timeout = 700")
-		require.Equal(t, []string{"!57014"}, <-later(t, w.far, "select pg_sleep(5)"))
+		sqltest.RunEach(t, w.far, "execute nap", "set statement_timeout = 700")
+		require.Equal(t, []string{"!57014"}, <-sqltest.Later(t, w.far, "select pg_sleep(5)"))
 		records := log.take()
 		require.Len(t, records, 3)
 		require.Regexp(t, `msg="duration: 5\d\d\.\d+ ms  execute <unnamed>: select pg_sleep\(\$1\).* detail="parameters: \$1 = '0.5', \$2 = 'it''s', \$3 = NULL"`, records[0])
@@ -66,15 +67,15 @@ func TestLockWaitsAreLogged(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootForwarding(t)
 		log := w.logOfOrigin()
-		runEach(t, w.far, "set log_lock_waits = on", "set default_transaction_isolation = 'read committed'", "select pg_sleep(3)")
+		sqltest.RunEach(t, w.far, "set log_lock_waits = on", "set default_transaction_isolation = 'read committed'", "select pg_sleep(3)")
 		require.Empty(t, log.take())
 		for holds, waits := range map[string]string{
 			"update counters set n = 1 where id = 1": "update counters set n = 2 where id = 1",
 			"lock table lines":                       "insert into lines values (1)",
 			"select pg_advisory_xact_lock(7)":        "select 1 from pg_advisory_xact_lock(7)",
 		} {
-			runEach(t, w.near, "begin isolation level read committed", holds)
-			done := later(t, w.far, waits)
+			sqltest.RunEach(t, w.near, "begin isolation level read committed", holds)
+			done := sqltest.Later(t, w.far, waits)
 			time.Sleep(5 * time.Second) // virtual time: the wait outlasts deadlock_timeout
 			run(t, w.near, "commit")
 			<-done
@@ -93,22 +94,22 @@ func TestStatementCostsOfTheCluster(t *testing.T) {
 		w := bootForwarding(t)
 		const update = "update counters set n = n + 1 where id = 1"
 		shown := func(s *query.Session, columns string) string {
-			return said(t, s, "select "+columns+" from pg_stat_statements where query like 'update counters%'")
+			return sqltest.FirstColumn(t, s, "select "+columns+" from pg_stat_statements where query like 'update counters%'")
 		}
 		tripsOf := func(s *query.Session, sql string) string {
-			runEach(t, s, sql, "select pg_stat_statements_reset()", sql)
-			return said(t, w.near, "select round_trips from pg_stat_statements where query like '"+sql[:12]+"%'")
+			sqltest.RunEach(t, s, sql, "select pg_stat_statements_reset()", sql)
+			return sqltest.FirstColumn(t, w.near, "select round_trips from pg_stat_statements where query like '"+sql[:12]+"%'")
 		}
 		for _, s := range []*query.Session{w.near, w.far} {
 			run(t, s, "set default_transaction_isolation = 'repeatable read'") // a strict commit also tells all nodes
 		}
 		const read = "select n from counters where id = 1"
 		require.Equal(t, []string{"0", "1", "1", "2"}, []string{tripsOf(w.near, read), tripsOf(w.far, read), tripsOf(w.near, update), tripsOf(w.far, update)})
-		require.Contains(t, said(t, w.far, "explain analyze "+read), "round trips: 1")
+		require.Contains(t, sqltest.FirstColumn(t, w.far, "explain analyze "+read), "round trips: 1")
 		for _, forwarding := range []string{"on", "off"} {
-			runEach(t, w.far, "set statement_forwarding = "+forwarding, "select pg_stat_statements_reset()")
-			runEach(t, w.near, "begin isolation level read committed", update)
-			done := later(t, w.far, update)
+			sqltest.RunEach(t, w.far, "set statement_forwarding = "+forwarding, "select pg_stat_statements_reset()")
+			sqltest.RunEach(t, w.near, "begin isolation level read committed", update)
+			done := sqltest.Later(t, w.far, update)
 			time.Sleep(3 * time.Second) // virtual time: the wait that is measured
 			run(t, w.near, "commit")
 			require.Empty(t, <-done)

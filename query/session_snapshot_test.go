@@ -13,7 +13,7 @@ import (
 func TestImportedSnapshot(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 0)
-		first, second := w.engines[0].Session(), w.engines[1].Session()
+		first, second := w.Engines[0].Session(), w.Engines[1].Session()
 		defer first.Close(t.Context())
 		defer second.Close(t.Context())
 		play(t, first, []step{{"create table t as select 1 as n", nil}, {"create role reader", nil}, {"grant select on t to reader", nil}, {"begin isolation level repeatable read", nil}})

@@ -25,7 +25,7 @@ var partsOfStatements = []string{"raw_stmt", "set_operation_stmt", "return_stmt"
 // its privileges are checked.
 func TestEachStatementIsChecked(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 1).engines[0]
+		e := boot(t, 1, 1).Engines[0]
 		admin := e.Session()
 		defer admin.Close(t.Context())
 		for _, sql := range []string{

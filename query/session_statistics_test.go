@@ -12,7 +12,7 @@ import (
 
 func TestUpsertCountsUpdatesApart(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		for _, sql := range []string{
 			"create table t (k int primary key, v int)", "insert into t values (1, 0), (2, 0)",
@@ -29,7 +29,7 @@ func TestUpsertCountsUpdatesApart(t *testing.T) {
 
 func TestStatisticsMaintainThemselves(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 2).engines[0]
+		e := boot(t, 1, 2).Engines[0]
 		s := e.Session()
 		defer s.Close(t.Context())
 		rowsAfter := func(statements ...string) int64 {

@@ -13,7 +13,7 @@ import (
 func TestSystemTables(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 3)
-		s, other := w.engines[0].Session(), w.engines[1].Session()
+		s, other := w.Engines[0].Session(), w.Engines[1].Session()
 		columns := "select attname from pg_attribute where attrelid = 'seen'::regclass and attnum > 0 and not attisdropped order by attnum"
 		play(t, s, []step{
 			{"set verify = on", nil},
@@ -45,15 +45,15 @@ func TestSystemTables(t *testing.T) {
 func TestSystemTablesWithoutLease(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 2, 1)
-		s, other := w.engines[0].Session(), w.engines[1].Session()
+		s, other := w.Engines[0].Session(), w.Engines[1].Session()
 		play(t, s, []step{{"create table t (a int)", nil}})
 		require.Eventually(t, func() bool {
 			play(t, other, []step{{"select * from t", nil}})
-			leased, err := w.engines[1].Leased(t.Context())
+			leased, err := w.Engines[1].Leased(t.Context())
 			require.NoError(t, err)
 			return leased
 		}, time.Minute, time.Millisecond)
-		w.engines[1].KeepLease()
+		w.Engines[1].KeepLease()
 		count := "select count(*) from pg_class where relname = 'u'"
 		play(t, other, []step{{count, []string{"0"}}})
 		play(t, s, []step{{"create table u (a int)", nil}})

@@ -63,7 +63,7 @@ func catalogRows(t *testing.T, s *query.Session, sql string) []string {
 func TestSystemLookupsMatchScans(t *testing.T) {
 	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 1).engines[0]
+		e := boot(t, 1, 1).Engines[0]
 		s := e.Session()
 		createLinkedObjects(t, s)
 		names := catalogRows(t, s, "select table_schema, table_name from information_schema.tables")
@@ -174,8 +174,8 @@ var inAngleBrackets = regexp.MustCompile(`<([\w.]+)>`)
 func TestSystemLookupsKeepResults(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 3)
-		createLinkedObjects(t, w.engines[0].Session())
-		s := w.engines[1].Session()
+		createLinkedObjects(t, w.Engines[0].Session())
+		s := w.Engines[1].Session()
 		play(t, s, []step{{"insert into _child values (1)", nil}, {"analyze _child", nil}})
 		for _, sql := range slices.Concat(lookupQueries, scanQueries) {
 			got := catalogRows(t, s, inAngleBrackets.ReplaceAllString(sql, "$1"))
@@ -190,7 +190,7 @@ func TestSystemLookupsKeepResults(t *testing.T) {
 func TestCatalogCostIgnoresOtherTables(t *testing.T) {
 	slowtest.Mark(t)
 	synctest.Test(t, func(t *testing.T) { // not parallel: it measures the whole process
-		e := boot(t, 1, 1).engines[0]
+		e := boot(t, 1, 1).Engines[0]
 		s := e.Session()
 		createLinkedObjects(t, s)
 		costs := func() (list []float64) {

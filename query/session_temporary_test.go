@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
 // Temporary tables belong to their session, and are dropped with it. If it could not drop them, as when its node has died,
@@ -17,10 +18,10 @@ func TestTemporaryTables(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 2, 0)
 		ctx := t.Context()
-		a, b := w.engines[0].Session(), w.engines[1].Session()
+		a, b := w.Engines[0].Session(), w.Engines[1].Session()
 		defer b.Close(context.Background())
 		stored := func() int {
-			n, err := w.engines[1].SessionsWithTemporary(ctx)
+			n, err := w.Engines[1].SessionsWithTemporary(ctx)
 			require.NoError(t, err)
 			return n
 		}
@@ -34,22 +35,22 @@ func TestTemporaryTables(t *testing.T) {
 		require.Equal(t, 1, stored())
 		maintain := func(e *query.Engine) {
 			t.Helper()
-			for _, e := range []*query.Engine{e, w.engines[0]} {
+			for _, e := range []*query.Engine{e, w.Engines[0]} {
 				require.NoError(t, e.Maintain(ctx, 1<<40))
 			}
 		}
-		maintain(w.engines[1])
+		maintain(w.Engines[1])
 		play(t, a, []step{{"select * from t", []string{"own"}}, {count, []string{"2"}}})
 		a.Close(ctx)
 		require.Zero(t, stored())
 
 		for _, linked := range []string{"create temp sequence q", "create temp view q as select * from public.t"} {
-			c := w.engines[0].Session()
+			c := w.Engines[0].Session()
 			play(t, c, []step{{"create temp table t (v text)", nil}, {linked, nil}, {"select count(*) from t", []string{"0"}}})
 			c.LeaveTemporary(ctx)
 			require.Equal(t, 1, stored())
 			require.Eventually(t, func() bool {
-				maintain(w.engines[1])
+				maintain(w.Engines[1])
 				return stored() == 0
 			}, time.Minute, time.Millisecond)
 		}
@@ -60,7 +61,7 @@ func TestTemporaryTables(t *testing.T) {
 func TestTemporaryTablesStayInTheirSession(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		s := clientsAt(t, bootWaiting(t, 2, 0))
-		runEach(t, s[1], "create table t (n int)", "select from t")
+		sqltest.RunEach(t, s[1], "create table t (n int)", "select from t")
 		before := s[1].SchemaVersion()
 		play(t, s[0], []step{
 			{"begin", nil}, {"create temp table a (id serial primary key, n int)", nil}, {"insert into a (n) values (7)", nil}, {"commit", nil},

@@ -7,50 +7,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
-	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// rows are those of a result, as text.
-func rows(r *query.Result) []string {
-	out := make([]string, len(r.Rows))
-	for i, row := range r.Rows {
-		fields := make([]string, len(row))
-		for j, v := range row {
-			fields[j] = v.String()
-		}
-		out[i] = strings.Join(fields, "|")
-	}
-	return out
-}
-
-// A step is a statement and its expected result: rows, or the code of an error after a "!".
-type step struct {
-	sql  string
-	want []string
-}
-
-func play(t *testing.T, s *query.Session, steps []step) {
-	t.Helper()
-	for _, st := range steps {
-		r, err := s.Run(t.Context(), st.sql)
-		if len(st.want) == 1 && strings.HasPrefix(st.want[0], "!") {
-			require.Error(t, err, st.sql)
-			require.Equal(t, st.want[0][1:], string(sqlstate.Of(err)), "%s: %v", st.sql, err)
-			continue
-		}
-		require.NoError(t, err, st.sql)
-		if st.want != nil {
-			require.Equal(t, st.want, rows(r), st.sql)
-		}
-	}
-}
-
 func TestSession(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 4)
-		s, other := w.engines[0].Session(), w.engines[2].Session()
+		s, other := w.Engines[0].Session(), w.Engines[2].Session()
 		play(t, s, []step{
 			{"create table accounts (id int primary key, owner text not null, balance numeric(12,2) default 0, unique (id, owner)) shard by hash (id)", nil},
 			{"create table accounts (id int)", []string{"!42P07"}},
@@ -104,7 +68,7 @@ func TestSession(t *testing.T) {
 // A statement that exceeds statement_timeout is cancelled, and its block fails.
 func TestStatementTimeout(t *testing.T) {
 	t.Parallel()
-	s := boot(t, 1, 1).engines[0].Session()
+	s := boot(t, 1, 1).Engines[0].Session()
 	const long = "with n (i) as (values " + "(1), (2), (3), (4), (5), (6), (7), (8), (9), (10)) select count(*) from n a, n b, n c, n d, n e, n f, n g"
 	play(t, s, []step{{"begin", nil}, {"set local statement_timeout = '20ms'", nil}})
 	_, err := s.Run(t.Context(), long)
@@ -115,7 +79,7 @@ func TestStatementTimeout(t *testing.T) {
 // Errors say what is wrong, where, and what may have been meant.
 func TestErrors(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		play(t, s, []step{{"create table people (id int primary key, name text, named text, city text)", nil}, {"create index by_city on people (city)", nil}})
 		for _, c := range []struct{ sql, message, hint string }{
 			{"select nme from people", `column "nme" does not exist (SQLSTATE 42703, at character 8)`, `Perhaps you meant "people.name".`},
@@ -165,7 +129,7 @@ func TestErrors(t *testing.T) {
 // Some assignments to a part of a column are refused. They must not overwrite the whole column.
 func TestRefusedAssignmentsToSubscripts(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		refused := []string{"!42804"}
 		play(t, s, []step{
@@ -182,7 +146,7 @@ func TestRefusedAssignmentsToSubscripts(t *testing.T) {
 
 func TestShardByUnclosedName(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{{`create table t (a int) shard by hash ("`, []string{"!42601"}}})
 	})
@@ -190,7 +154,7 @@ func TestShardByUnclosedName(t *testing.T) {
 
 func TestSetToDefaultHasTagSet(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		require.Equal(t, "SET", run(t, s, "set work_mem to default").Command)
 		require.Equal(t, "RESET", run(t, s, "reset work_mem").Command)
@@ -199,7 +163,7 @@ func TestSetToDefaultHasTagSet(t *testing.T) {
 
 func TestGrantWarnsForEachDatabase(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{{"create database a", nil}, {"create database b", nil}, {"create role r", nil}, {"set role r", nil}})
 		warnings := 0

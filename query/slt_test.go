@@ -20,7 +20,7 @@ func TestRecords(t *testing.T) {
 		require.NotEmpty(t, paths)
 		w := boot(t, 3, 2)
 		for i, path := range paths {
-			s := w.engines[i%len(w.engines)].Session()
+			s := w.Engines[i%len(w.Engines)].Session()
 			run := func(sql string) slt.Answer {
 				r, err := s.Run(t.Context(), sql)
 				if err != nil {

@@ -12,7 +12,7 @@ import (
 // Calls of one function with arguments of different collations are different expressions.
 func TestCallsDifferByCollation(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		play(t, boot(t, 2, 2).sessions(t)[0], []step{
+		play(t, boot(t, 2, 2).Sessions(t)[0], []step{
 			{"create function norm(x text) returns text immutable language plpgsql as $$ begin return lower(x); end $$", nil},
 			{"create function norms(x text) returns setof text immutable language plpgsql as $$ begin return next lower(x); end $$", nil},
 			{"create table words (id int primary key, d text)", nil},
@@ -33,7 +33,7 @@ func TestCallsDifferByCollation(t *testing.T) {
 // In the checks of a domain, VALUE has the collation of the base type.
 func TestCollationOfDomainValue(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		play(t, boot(t, 2, 2).sessions(t)[0], []step{
+		play(t, boot(t, 2, 2).Sessions(t)[0], []step{
 			{`create domain letters as text collate "C" check (value ~ '^[[:alpha:]]+$')`, nil},
 			{`create domain capitals as text collate "C" check (value = upper(value))`, nil},
 			{`create domain ascii_letters as text check (value collate "C" ~ '^[[:alpha:]]+$')`, nil},
@@ -51,7 +51,7 @@ func TestCollationOfDomainValue(t *testing.T) {
 // The fields of rows and the columns of FROM each have their own collation.
 func TestCollationsOfFields(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		play(t, boot(t, 2, 2).sessions(t)[0], []step{
+		play(t, boot(t, 2, 2).Sessions(t)[0], []step{
 			{`create table pairs (id int, c text collate "C", d text, a text[] collate "C", f char(2) collate "C")`, nil},
 			{"insert into pairs values (1, 'é', 'é', '{é}', 'é')", nil},
 			{"create function in_sql(x text) returns setof pairs stable language sql as 'select * from pairs'", nil},

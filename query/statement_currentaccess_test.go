@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
 // A role keeps no access by keeping a snapshot. The rows stay those of the snapshot.
@@ -64,18 +65,18 @@ func TestOldSnapshotHasCurrentAccess(t *testing.T) {
 	} {
 		virtualtime.Run(t, name, func(t *testing.T) {
 			w := boot(t, 3, 1)
-			admin := streamingSession(t, w.engines[0])
-			runEach(t, admin, "create role reader", "create table clock (n int)", "create table letter (id int primary key, owner text)",
+			admin := streamingSession(t, w.Engines[0])
+			sqltest.RunEach(t, admin, "create role reader", "create table clock (n int)", "create table letter (id int primary key, owner text)",
 				"insert into letter values (1, 'boss'), (2, 'reader'), (3, null)", "grant select on clock, letter to reader")
-			runEach(t, admin, c.before...)
+			sqltest.RunEach(t, admin, c.before...)
 			time.Sleep(11 * time.Second) // in virtual time: the stale reader must find the table
-			serializable, repeatable, stale := streamingSession(t, w.engines[1]), streamingSession(t, w.engines[0]), streamingSession(t, w.engines[2])
-			runEach(t, serializable, "set role reader", "begin isolation level serializable", "table clock")
-			runEach(t, repeatable, "set role reader", "create temp table own (n int)", "begin isolation level repeatable read", "table clock")
-			runEach(t, stale, "set role reader", "set read_staleness = '10s'", "table letter")
+			serializable, repeatable, stale := streamingSession(t, w.Engines[1]), streamingSession(t, w.Engines[0]), streamingSession(t, w.Engines[2])
+			sqltest.RunEach(t, serializable, "set role reader", "begin isolation level serializable", "table clock")
+			sqltest.RunEach(t, repeatable, "set role reader", "create temp table own (n int)", "begin isolation level repeatable read", "table clock")
+			sqltest.RunEach(t, stale, "set role reader", "set read_staleness = '10s'", "table letter")
 			time.Sleep(time.Second) // a commit within the uncertainty of clocks would move the snapshots
-			runEach(t, admin, "insert into letter values (4, 'reader')")
-			runEach(t, admin, c.change...)
+			sqltest.RunEach(t, admin, "insert into letter values (4, 'reader')")
+			sqltest.RunEach(t, admin, c.change...)
 			play(t, serializable, []step{c.query})
 			play(t, repeatable, []step{c.query})
 			play(t, stale, []step{c.query})

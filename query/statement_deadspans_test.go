@@ -16,9 +16,9 @@ func TestScanSkipsShortLivedKeysInAnyOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // not parallel: it counts the reads of the process
 		const keys = 500
 		w := boot(t, 1, 0)
-		run(t, streamingSession(t, w.engines[0]), "create table t ()") // creates the shard
+		run(t, streamingSession(t, w.Engines[0]), "create table t ()") // creates the shard
 		commit := func(fn func(tx *txn.Tx) error) {
-			require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{}, fn))
+			require.NoError(t, w.Clients[0].Run(t.Context(), txn.TxOptions{}, fn))
 		}
 		var before int64
 		for i := range keys {

@@ -32,7 +32,7 @@ func TestDefects(t *testing.T) {
 		var log bytes.Buffer
 		elsewhere := &sqlstate.Defects{Logger: slog.New(slog.NewTextHandler(&log, nil))}
 		w := boot(t, 2, 4, func(o *txn.Options) { o.Programs = query.ProgramsWithin(1<<20, elsewhere) })
-		ctx, e := t.Context(), w.engines[0]
+		ctx, e := t.Context(), w.Engines[0]
 		here := e.Defects()
 		here.Logger = elsewhere.Logger
 		s, other := e.Session(), e.Session()

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
@@ -30,7 +31,7 @@ func TestResultsWaitForDurableCommit(t *testing.T) {
 			return nil
 		})
 		w := bootOn(t, 1, 1, func(fs vfs.FS) vfs.FS { return errorfs.Wrap(fs, wait) }, func(o *txn.Options) { o.Policy = lock.Detect })
-		s, other := w.engines[0].Session(), w.engines[0].Session()
+		s, other := w.Engines[0].Session(), w.Engines[0].Session()
 		defer other.Close(t.Context())
 		play(t, s, []step{{"create table hot (id int primary key, n int)", nil}, {"insert into hot values (1, 0), (2, 0)", nil}})
 		add := "update hot set n = n + 1 where id = 1"
@@ -39,11 +40,11 @@ func TestResultsWaitForDurableCommit(t *testing.T) {
 		} {
 			play(t, s, []step{{"begin", nil}, {add, nil}})
 			play(t, other, []step{{"begin", nil}})
-			added := later(t, other, add)
-			requireWaits(t, added)
+			added := sqltest.Later(t, other, add)
+			sqltest.RequireWaits(t, added)
 			resumed := make(chan struct{})
 			stall.Store(&resumed)
-			committed := later(t, s, "commit")
+			committed := sqltest.Later(t, s, "commit")
 			assert.Empty(t, <-added)
 			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 			_, err := other.Run(ctx, sql)

@@ -25,7 +25,7 @@ func fails(t *testing.T, run func() error) *sqlstate.Error {
 func TestConflictNamesTableAndKey(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 4)
-		a, b := w.engines[0].Session(), w.engines[1].Session()
+		a, b := w.Engines[0].Session(), w.Engines[1].Session()
 		play(t, a, []step{
 			{"create table people (id int, name text not null, mail text unique, primary key (name, id))", nil},
 			{"insert into people values (5, 'ann', 'a@x'), (6, 'bob', 'b@x')", nil},
@@ -62,7 +62,7 @@ func TestConflictNamesTableAndKey(t *testing.T) {
 func TestDeadlockNamesTableAndKey(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 4)
-		a, b := w.engines[0].Session(), w.engines[1].Session()
+		a, b := w.Engines[0].Session(), w.Engines[1].Session()
 		play(t, a, []step{{"create table t (id int primary key, v int)", nil}, {"insert into t values (1, 0), (2, 0)", nil}})
 		play(t, a, []step{{"begin", nil}, {"savepoint s", nil}, {"select v from t where id = 1 for update", nil}})
 		play(t, b, []step{{"begin", nil}, {"savepoint s", nil}, {"select v from t where id = 2 for update", nil}})

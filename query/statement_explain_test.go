@@ -2,7 +2,6 @@ package query_test
 
 import (
 	"encoding/json"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -13,28 +12,17 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// said returns the first column of a result.
-func said(t *testing.T, s *query.Session, sql string) string {
-	t.Helper()
-	r, err := s.Run(t.Context(), sql)
-	require.NoError(t, err, sql)
-	lines := make([]string, len(r.Rows))
-	for i, row := range r.Rows {
-		lines[i] = row[0].String()
-	}
-	return strings.Join(lines, "\n")
-}
-
 func TestExplain(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 3, 4).engines[1].Session()
+		s := boot(t, 3, 4).Engines[1].Session()
 		defer s.Close(t.Context())
 		ask := func(sql string) string {
 			t.Helper()
-			return said(t, s, sql)
+			return sqltest.FirstColumn(t, s, sql)
 		}
 		ask("create table t (a int, b int, c int, primary key (a, b)) shard by hash (a)")
 		ask("insert into t select i, j, i * j from (values (1), (2), (3), (4), (5), (6), (7), (8)) x (i), (values (1), (2), (3)) y (j)")
@@ -96,7 +84,7 @@ func TestExplain(t *testing.T) {
 func TestVerify(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 2, 3)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		for _, sql := range []string{
 			"create table t (a int primary key, b float8)", "insert into t values (1, 0.1), (2, 0.2), (3, 0.3)", "set verify = on",
@@ -112,9 +100,9 @@ func TestVerify(t *testing.T) {
 // errors of floats.
 func TestVerifyComparesRows(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 0).engines[0].Session()
+		s := boot(t, 1, 0).Engines[0].Session()
 		defer s.Close(t.Context())
-		play(t, s, []step{{sql: "create table t (a int)"}, {sql: "select from t"}})
+		play(t, s, []step{{SQL: "create table t (a int)"}, {SQL: "select from t"}})
 		const all = "select x from (values (1, 1::float8), (2, 2), (2, 3), (3, 4), (4, 4)) v (k, x) "
 		for sql, c := range map[string]struct{ right, wrong [][]float64 }{
 			all:                                 {[][]float64{{4, 3, 4, 2, 1 + 1e-14}}, [][]float64{{1, 2, 3, 4}, {1, 2, 3, 3, 4}, {1.01, 2, 3, 4, 4}}},
@@ -144,18 +132,18 @@ func TestVerifyComparesRows(t *testing.T) {
 // Verification finds a damaged index wherever a statement reads it.
 func TestVerifyCoversNestedStatements(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 0).engines[0]
+		e := boot(t, 1, 0).Engines[0]
 		s := e.Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
-			{sql: "create table t (a int primary key, b int unique)"},
-			{sql: "create table copied (a int)"},
-			{sql: "create table watched (a int)"},
-			{sql: "insert into t values (1, 7)"},
-			{sql: "create function find() returns int language plpgsql as 'declare x int; begin select a into x from t where b = 7; return x; end'"},
-			{sql: "create function watch() returns trigger language plpgsql as 'begin perform from t where b = 7; return new; end'"},
-			{sql: "create trigger watch before insert on watched for each row execute function watch()"},
-			{sql: "set verify = on"},
+			{SQL: "create table t (a int primary key, b int unique)"},
+			{SQL: "create table copied (a int)"},
+			{SQL: "create table watched (a int)"},
+			{SQL: "insert into t values (1, 7)"},
+			{SQL: "create function find() returns int language plpgsql as 'declare x int; begin select a into x from t where b = 7; return x; end'"},
+			{SQL: "create function watch() returns trigger language plpgsql as 'begin perform from t where b = 7; return new; end'"},
+			{SQL: "create trigger watch before insert on watched for each row execute function watch()"},
+			{SQL: "set verify = on"},
 		})
 		statements := []string{
 			"select find()",
@@ -182,7 +170,7 @@ func TestVerifyCoversNestedStatements(t *testing.T) {
 func TestUniqueIndexes(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 4)
-		s := w.engines[1].Session()
+		s := w.Engines[1].Session()
 		defer s.Close(t.Context())
 		ask := func(sql string) []string {
 			t.Helper()
@@ -224,13 +212,13 @@ func TestStatementMemory(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
 		dir := t.TempDir()
-		small, err := query.New(w.Node(1), w.clients[0], query.Options{MemoryBytes: 1 << 20, TempDir: dir})
+		small, err := query.New(w.Node(1), w.Clients[0], query.Options{MemoryBytes: 1 << 20, TempDir: dir})
 		require.NoError(t, err)
 		s := small.Session()
 		defer s.Close(t.Context())
 		_, err = s.Run(t.Context(), "create table t (a int primary key, b text)")
 		require.NoError(t, err)
-		_, err = s.Run(t.Context(), "insert into t select i * 100 + j, repeat('x', 100) from (values "+numbers(100)+") x (i), (values "+numbers(100)+") y (j)")
+		_, err = s.Run(t.Context(), "insert into t select i * 100 + j, repeat('x', 100) from (values "+sqltest.Numbers(100)+") x (i), (values "+sqltest.Numbers(100)+") y (j)")
 		require.NoError(t, err)
 		_, err = s.Run(t.Context(), "set join_strategy = gather") // fragments have memory of their own
 		require.NoError(t, err)
@@ -252,17 +240,9 @@ func TestStatementMemory(t *testing.T) {
 			_, err = s.Run(t.Context(), "select b from t order by a limit 3")
 			require.NoError(t, err)
 		}
-		_, err = query.New(w.Node(1), w.clients[0], query.Options{MemoryBytes: 5})
+		_, err = query.New(w.Node(1), w.Clients[0], query.Options{MemoryBytes: 5})
 		require.ErrorContains(t, err, "MemoryBytes 5")
-		_, err = query.New(w.Node(1), w.clients[0], query.Options{StatementBytes: 5})
+		_, err = query.New(w.Node(1), w.Clients[0], query.Options{StatementBytes: 5})
 		require.ErrorContains(t, err, "StatementBytes 5")
 	})
-}
-
-func numbers(n int) string {
-	list := make([]string, n)
-	for i := range list {
-		list[i] = fmt.Sprintf("(%d)", i)
-	}
-	return strings.Join(list, ", ")
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -39,7 +40,7 @@ func eventually(t *testing.T, s *query.Session, sql, want string) {
 func TestReadStaleness(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 4, soon)
-		s, other := w.engines[0].Session(), w.engines[1].Session()
+		s, other := w.Engines[0].Session(), w.Engines[1].Session()
 		play(t, s, []step{
 			{"show read_staleness", []string{"0"}}, {"set read_staleness = 'soon'", []string{"!22023"}},
 			{"set read_staleness = 1500", nil}, {"show read_staleness", []string{"1500ms"}}, {"set read_staleness = AUTO", nil}, {"show read_staleness", []string{"auto"}},
@@ -80,7 +81,7 @@ func TestReadStaleness(t *testing.T) {
 func TestStaleSchemas(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 1, soon)
-		e := w.engines[0]
+		e := w.Engines[0]
 		s, old := e.Session(), e.Session()
 		play(t, s, []step{{"create table t (id int primary key)", nil}, {"create table seen (id int)", nil}})
 		require.Eventually(t, func() bool {
@@ -110,10 +111,10 @@ func TestStaleSchemas(t *testing.T) {
 func TestReadStalenessBeyondRetention(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 1, soon, func(o *txn.Options) { o.Retention = 100 * time.Millisecond })
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		play(t, s, []step{{"create table t (id int primary key, v int)", nil}, {"insert into t values (1, 0)", nil}, {"set read_staleness = '5s'", nil}})
 		require.Eventually(t, func() bool {
-			play(t, w.engines[1].Session(), []step{{"update t set v = v + 1", nil}})
+			play(t, w.Engines[1].Session(), []step{{"update t set v = v + 1", nil}})
 			_, err := s.Run(t.Context(), "select v from t")
 			return err != nil && strings.Contains(err.Error(), "72000")
 		}, 30*time.Second, 10*time.Millisecond)
@@ -124,14 +125,14 @@ func TestReadStalenessBeyondRetention(t *testing.T) {
 func TestExplainReplicas(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 4, soon)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		play(t, s, []step{{"create table t (id int primary key, v int)", nil}, {"insert into t values (1, 10), (2, 20)", nil}})
 		const sql = "explain (analyze, dist, verify) select sum(v) from t"
-		text := said(t, s, sql)
+		text := sqltest.FirstColumn(t, s, sql)
 		require.Equal(t, 4, strings.Count(text, "(leader)"))
 		here := fmt.Sprintf("on node %d ", w.Node(1).ID())
 		if strings.Count(text, here) == 4 { // this node has no follower
-			s, here = w.engines[1].Session(), fmt.Sprintf("on node %d ", w.Node(2).ID())
+			s, here = w.Engines[1].Session(), fmt.Sprintf("on node %d ", w.Node(2).ID())
 		}
 		play(t, s, []step{{"set read_staleness = '500ms'", nil}}) // a closed timestamp stays valid for some time
 		require.Eventually(t, func() bool {
@@ -143,7 +144,7 @@ func TestExplainReplicas(t *testing.T) {
 			text := strings.Join(rows(r), "\n")
 			return strings.Count(text, here) == 4 && strings.Contains(text, "(follower)")
 		}, 30*time.Second, 5*time.Millisecond)
-		require.Contains(t, said(t, s, "explain (analyze, dist, format json) select sum(v) from t"), `"Replicas": [`)
+		require.Contains(t, sqltest.FirstColumn(t, s, "explain (analyze, dist, format json) select sum(v) from t"), `"Replicas": [`)
 	})
 }
 
@@ -153,7 +154,7 @@ func TestStaleSums(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const accounts, each = 20, 100
 		w := boot(t, 5, 3, soon)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		list := make([]string, accounts)
 		for i := range list {
 			list[i] = fmt.Sprintf("(%d, %d)", i, each)
@@ -169,18 +170,18 @@ func TestStaleSums(t *testing.T) {
 		var moved atomic.Int64
 		for i := range 2 {
 			work.Go(func() {
-				transfers(ctx, t, w.engines[i].Session(), rand.New(rand.NewPCG(seed, uint64(i))), accounts, &moved)
+				transfers(ctx, t, w.Engines[i].Session(), rand.New(rand.NewPCG(seed, uint64(i))), accounts, &moved)
 			})
 		}
 		work.Go(func() { w.splitAndTransfer(ctx, t, rand.New(rand.NewPCG(seed, 9)), "accounts", accounts) })
-		followers, least := 0, rounds(slowtest.Rounds(15, 45), 100)
+		followers, least := 0, sqltest.Rounds(slowtest.Rounds(15, 45), 100)
 		for i := 0; i < least || moved.Load() < int64(least); i++ {
-			s := w.engines[i%5].Session()
+			s := w.Engines[i%5].Session()
 			play(t, s, []step{
 				{"set read_staleness = " + []string{"auto", "'30ms'", "'200ms'"}[i%3], nil},
 				{"select sum(balance), count(*) from accounts", []string{fmt.Sprintf("%d|%d", accounts*each, accounts)}},
 			})
-			followers += strings.Count(said(t, s, "explain (analyze, dist, verify) "+[]string{
+			followers += strings.Count(sqltest.FirstColumn(t, s, "explain (analyze, dist, verify) "+[]string{
 				"select id % 3, sum(balance) from accounts group by 1",
 				"select a.id, b.balance from accounts a join accounts b on b.id = a.balance % 20",
 				"select balance from accounts where id in (3, 5)",

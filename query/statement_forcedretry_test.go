@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest/answers"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -45,7 +46,7 @@ func TestScriptsUnderForcedRetries(t *testing.T) {
 				time.Sleep(time.Until(time.Date(2030, time.January, 1, 12, 0, 0, 0, time.UTC))) // scripts compare the clock with dates
 				t.Logf("seed %d (PHANTOM_SEED)", harness.Seed())
 				random, forced := rand.New(rand.NewPCG(harness.Seed(), uint64(i))), 0
-				s := bootForRetries(t, kind).sessions(t)[0]
+				s := bootForRetries(t, kind).Sessions(t)[0]
 				if kind == query.RetryStale {
 					require.NoError(t, s.SetInitial("default_transaction_isolation", "read committed"))
 				}
@@ -164,8 +165,8 @@ func TestRandomRetries(t *testing.T) {
 	for k, kind := range retryKinds {
 		virtualtime.Run(t, string(kind), func(t *testing.T) {
 			w, forced := bootForRetries(t, kind), 0
-			owner := w.sessions(t)[0]
-			runEach(t, owner, "create table parent (id int primary key, n int default 0)", "create table watched (id int primary key, n int)",
+			owner := w.Sessions(t)[0]
+			sqltest.RunEach(t, owner, "create table parent (id int primary key, n int default 0)", "create table watched (id int primary key, n int)",
 				"create table child (id int references parent deferrable initially deferred)", "create table notes (id int primary key, note text)",
 				"create table drawn (n bigint)", "create sequence numbers",
 				"create function note(text) returns void language sql as 'insert into notes select count(*), $1 from notes'",
@@ -181,8 +182,8 @@ func TestRandomRetries(t *testing.T) {
 				seed := harness.Seed() + round
 				random := rand.New(rand.NewPCG(seed, uint64(k)))
 				definitions, session := randomEffects(random, seed)
-				runEach(t, owner, definitions...)
-				level, engine := "read committed", w.engines[random.IntN(len(w.engines))]
+				sqltest.RunEach(t, owner, definitions...)
+				level, engine := "read committed", w.Engines[random.IntN(len(w.Engines))]
 				if kind != query.RetryStale && random.IntN(2) == 0 {
 					level = "serializable"
 				}
@@ -190,7 +191,7 @@ func TestRandomRetries(t *testing.T) {
 				transcript := func(retries int) (lines []string) {
 					s := engine.Session()
 					defer s.Close(t.Context())
-					runEach(t, s, "delete from child", "delete from parent", "delete from watched", "delete from notes", "delete from drawn",
+					sqltest.RunEach(t, s, "delete from child", "delete from parent", "delete from watched", "delete from notes", "delete from drawn",
 						"insert into parent values (1), (2)", "insert into watched values (1, 0)", "insert into drawn values (nextval('numbers'))",
 						"set default_transaction_isolation = '"+level+"'")
 					if retries == 0 {

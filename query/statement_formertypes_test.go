@@ -16,10 +16,10 @@ func acrossUpgrade(t *testing.T, before, after []step) {
 	t.Helper()
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWith(t, 2, 2, func(o *cluster.Options) { o.Format = 3 })
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, before)
-		w.raiseFormat(t, meta.FormatWholeTypes)
+		w.RaiseFormat(t, meta.FormatWholeTypes)
 		play(t, s, after)
 	})
 }
@@ -60,7 +60,7 @@ func TestBodiesKeepFormerTypes(t *testing.T) {
 // A function that computes the same by both rules keeps its index in use, unless the query gives it a collation that the index did not.
 func TestOlderIndexOfFunctionIsSearched(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = 3 }).engines[0].Session()
+		s := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = 3 }).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create function loud(x text) returns text immutable language plpgsql as $$ begin return upper(x); end $$", nil},

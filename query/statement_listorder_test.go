@@ -46,7 +46,7 @@ func TestListKeepsItsOrder(t *testing.T) {
 	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 3)
-		s := w.sessions(t)[1]
+		s := w.Sessions(t)[1]
 		run(t, s, "create table stock (item int, bin int, primary key (item, bin))")
 		run(t, s, "insert into stock select g % 30, g from generate_series(1, 600) g")
 		for i, list := range orderedLists {
@@ -68,7 +68,7 @@ func TestListKeepsItsOrder(t *testing.T) {
 		const firstFree = "select x from generate_series(1, 1e15::bigint) x where (select count(*) from stock where item = x) = 0 limit 1"
 		require.Equal(t, []string{"30"}, rows(run(t, s, firstFree)))
 
-		small, err := query.New(w.Node(1), w.clients[0], query.Options{StatementBytes: 512 << 10, TempDir: t.TempDir()})
+		small, err := query.New(w.Node(1), w.Clients[0], query.Options{StatementBytes: 512 << 10, TempDir: t.TempDir()})
 		require.NoError(t, err)
 		s = small.Session()
 		defer s.Close(t.Context())

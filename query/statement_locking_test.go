@@ -2,18 +2,13 @@ package query_test
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/value"
-	"github.com/phantomdb/phantomdb/txn"
-	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
 // An UPDATE in a block uses the latest committed version of a row, as long as everything else that the
@@ -21,7 +16,7 @@ import (
 func TestRowsThatAreChangedAreLocked(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 4)
-		s, other := w.engines[0].Session(), w.engines[1].Session()
+		s, other := w.Engines[0].Session(), w.Engines[1].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table hot (id int primary key, n int)", nil}, {"insert into hot values (1, 0), (2, 0)", nil},
@@ -33,55 +28,12 @@ func TestRowsThatAreChangedAreLocked(t *testing.T) {
 	})
 }
 
-// bootWaiting boots nodes on which transactions wait for a locked row instead of aborting.
-func bootWaiting(t *testing.T, nodes, buckets int) *testCluster {
-	return boot(t, nodes, buckets, func(o *txn.Options) { o.Policy = lock.Detect })
-}
-
-// bootWithoutTableLocks starts a cluster of the last format in which DDL and foreign keys abort writers instead of waiting for them.
-func bootWithoutTableLocks(t *testing.T, nodes, buckets int) *testCluster {
-	return bootWith(t, nodes, buckets, func(o *cluster.Options) { o.Format = meta.FormatLockModes - 1 }, func(o *txn.Options) { o.Policy = lock.Detect })
-}
-
-// runAfterCommit requires that a statement waits for the open transaction of holder, commits that, and returns the statement's result.
-func runAfterCommit(t *testing.T, holder, s *query.Session, sql string) []string {
-	t.Helper()
-	done := later(t, s, sql)
-	requireWaits(t, done)
-	run(t, holder, "commit")
-	return <-done
-}
-
-// later runs a statement in the background.
-func later(t *testing.T, s *query.Session, sql string) <-chan []string {
-	done := make(chan []string, 1)
-	go func() {
-		r, err := s.Run(t.Context(), sql)
-		if err != nil {
-			done <- []string{"!" + string(sqlstate.Of(err))}
-			return
-		}
-		done <- rows(r)
-	}()
-	return done
-}
-
-// requireWaits gives a background statement far more virtual time than it needs, and requires that it still waits.
-func requireWaits(t *testing.T, done <-chan []string) {
-	t.Helper()
-	select {
-	case result := <-done:
-		require.Fail(t, "the statement has not waited", "it returned %q", result)
-	case <-time.After(200 * time.Millisecond):
-	}
-}
-
 // SELECT ... FOR UPDATE locks rows exclusively until the block ends, whichever way they were found.
 // Waiting transactions then continue with the new version.
 func TestSelectForUpdate(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 4)
-		s, other, third := w.engines[0].Session(), w.engines[1].Session(), w.engines[2].Session()
+		s, other, third := w.Engines[0].Session(), w.Engines[1].Session(), w.Engines[2].Session()
 		defer other.Close(t.Context())
 		defer third.Close(t.Context())
 		play(t, s, []step{{"create table hot (id int primary key, n int, note char(3))", nil}, {"insert into hot select i, 0, 'x' from generate_series(1, 20) i", nil}})
@@ -96,8 +48,8 @@ func TestSelectForUpdate(t *testing.T) {
 				{"select count(*) from hot where id = 1", []string{"1"}}, {sql + " nowait", []string{"!55P03"}},
 			})
 			play(t, other, []step{{"begin", nil}})
-			waits := later(t, other, sql)
-			requireWaits(t, waits)
+			waits := sqltest.Later(t, other, sql)
+			sqltest.RequireWaits(t, waits)
 			play(t, s, []step{{"update hot set n = n + 1 where id < 3", nil}, {"commit", nil}})
 			total++
 			for i := range now {
@@ -113,19 +65,11 @@ func TestSelectForUpdate(t *testing.T) {
 	})
 }
 
-// run runs a statement that must not fail.
-func run(t *testing.T, s *query.Session, sql string) *query.Result {
-	t.Helper()
-	r, err := s.Run(t.Context(), sql)
-	require.NoError(t, err, sql)
-	return r
-}
-
 // FOR SHARE blocks writers, but not other readers FOR SHARE.
 func TestSelectForShare(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 4)
-		s, other := w.engines[0].Session(), w.engines[1].Session()
+		s, other := w.Engines[0].Session(), w.Engines[1].Session()
 		defer other.Close(t.Context())
 		play(t, s, []step{{"create table hot (id int primary key, n int)", nil}, {"insert into hot values (1, 0), (2, 0)", nil}})
 		share := "select n from hot order by id for share nowait"
@@ -133,8 +77,8 @@ func TestSelectForShare(t *testing.T) {
 		play(t, other, []step{{"begin", nil}, {share, []string{"0", "0"}},
 			{"select n from hot where id = 1 and n = 9 for update nowait", []string{}}, {"select n from hot where id = 1 for update nowait", []string{"!55P03"}}, {"rollback", nil},
 		})
-		writes := later(t, other, "update hot set n = 1 where id = 1")
-		requireWaits(t, writes)
+		writes := sqltest.Later(t, other, "update hot set n = 1 where id = 1")
+		sqltest.RequireWaits(t, writes)
 		play(t, s, []step{{"select n from hot where id = 1", []string{"0"}}, {"commit", nil}})
 		require.Empty(t, <-writes)
 		play(t, s, []step{{"select n from hot where id = 1", []string{"1"}}})
@@ -145,7 +89,7 @@ func TestSelectForShare(t *testing.T) {
 func TestSelectForUpdateDeadlock(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 4)
-		s, other := w.engines[0].Session(), w.engines[1].Session()
+		s, other := w.Engines[0].Session(), w.Engines[1].Session()
 		defer s.Close(t.Context())
 		defer other.Close(t.Context())
 		play(t, s, []step{
@@ -153,8 +97,8 @@ func TestSelectForUpdateDeadlock(t *testing.T) {
 			{"begin", nil}, {"select n from hot where id = 1 for update", []string{"0"}},
 		})
 		play(t, other, []step{{"begin", nil}, {"select n from hot where id = 2 for update", []string{"0"}}})
-		waits := later(t, other, "select n from hot where id = 1 for update")
-		mine := <-later(t, s, "select n from hot where id = 2 for update")
+		waits := sqltest.Later(t, other, "select n from hot where id = 1 for update")
+		mine := <-sqltest.Later(t, s, "select n from hot where id = 2 for update")
 		if mine[0] == "!40P01" {
 			play(t, s, []step{{"rollback", nil}})
 			require.Equal(t, []string{"0"}, <-waits)
@@ -170,7 +114,7 @@ func TestSelectForUpdateDeadlock(t *testing.T) {
 func TestSkipLocked(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 4)
-		s, other, third := w.engines[0].Session(), w.engines[1].Session(), w.engines[2].Session()
+		s, other, third := w.Engines[0].Session(), w.Engines[1].Session(), w.Engines[2].Session()
 		defer third.Close(t.Context())
 		play(t, s, []step{{"create table jobs (id int primary key, state text)", nil}, {"insert into jobs select i, 'new' from generate_series(1, 40) i", nil}})
 		next := "select id from jobs where state = 'new' order by id limit 2 for update skip locked"
@@ -199,7 +143,7 @@ func TestSkipLocked(t *testing.T) {
 func TestLockingSubqueries(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 2, 4)
-		s, other := w.engines[0].Session(), w.engines[1].Session()
+		s, other := w.Engines[0].Session(), w.Engines[1].Session()
 		defer s.Close(t.Context())
 		defer other.Close(t.Context())
 		play(t, s, []step{{"create table jobs (id int primary key, state text)", nil}, {"insert into jobs select i, 'new' from generate_series(1, 12) i", nil}})
@@ -237,7 +181,7 @@ func TestLockingSubqueries(t *testing.T) {
 func TestLockingSubqueryTypes(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 2, 4)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table jobs (id int primary key, v varchar(5), c char(3), n numeric(6, 2))", nil}, {"insert into jobs values (1, 'a', 'b', 1.5), (2, 'a', 'b', 2)", nil},
@@ -265,7 +209,7 @@ func TestLockingSubqueryTypes(t *testing.T) {
 func TestMissingParameter(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 1)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table hot (id int primary key, n int)", nil}, {"insert into hot values (7, 0)", nil},

@@ -13,7 +13,7 @@ import (
 // The parts of a statement with locking subqueries are planned once, whatever its constants and their rows are.
 func TestLockingSubqueryIsPlannedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // not in parallel: the counter is that of the process
-		s := boot(t, 1, 4).engines[0].Session()
+		s := boot(t, 1, 4).Engines[0].Session()
 		defer s.Close(t.Context())
 		run(t, s, "create table jobs (id int primary key, worker text, note char(3) default 'a') with (autovacuum_enabled = off)")
 		run(t, s, "insert into jobs select generate_series(1, 20)")
@@ -48,7 +48,7 @@ func TestLockingSubqueryIsPlannedOnce(t *testing.T) {
 // The plans of the parts count against the memory of the plan cache, although their statements are few and short.
 func TestPlansOfPartsFillTheCache(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // not in parallel: the counter is that of the process
-		s := boot(t, 1, 4).engines[0].Session()
+		s := boot(t, 1, 4).Engines[0].Session()
 		defer s.Close(t.Context())
 		run(t, s, "create table jobs (id int primary key, a int, b int, c int) with (autovacuum_enabled = off)")
 		run(t, s, "insert into jobs select generate_series(1, 64)")

@@ -10,7 +10,7 @@ import (
 func TestLockTimeout(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 1, 2)
-		s, other := w.engines[0].Session(), w.engines[0].Session()
+		s, other := w.Engines[0].Session(), w.Engines[0].Session()
 		defer s.Close(t.Context())
 		defer other.Close(t.Context())
 		play(t, s, []step{

@@ -17,7 +17,7 @@ func TestLookup(t *testing.T) {
 	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 4)
-		s := w.engines[1].Session()
+		s := w.Engines[1].Session()
 		defer s.Close(t.Context())
 		var few, many []string
 		for i := range 3000 {
@@ -72,7 +72,7 @@ func TestIndexAccess(t *testing.T) {
 	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 4)
-		s := w.engines[2].Session()
+		s := w.Engines[2].Session()
 		defer s.Close(t.Context())
 		var list []string
 		for i := range 2000 {

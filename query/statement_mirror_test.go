@@ -20,6 +20,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -32,11 +33,11 @@ func TestMirrorsWhileRowsChange(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const rows = 3_000
 		w := boot(t, 3, 2)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table t (a int primary key, b int, c text)", nil},
-			{"insert into t select i * 60 + j, i, 'c' || j from (values " + numbers(50) + ") x (i), (values " + numbers(60) + ") y (j)", nil},
+			{"insert into t select i * 60 + j, i, 'c' || j from (values " + sqltest.Numbers(50) + ") x (i), (values " + sqltest.Numbers(60) + ") y (j)", nil},
 		})
 		seed := harness.Seed()
 		t.Logf("seed %d (PHANTOM_SEED)", seed)
@@ -44,7 +45,7 @@ func TestMirrorsWhileRowsChange(t *testing.T) {
 		defer cancel()
 		var work sync.WaitGroup
 		var changed atomic.Int64
-		for i, e := range w.engines {
+		for i, e := range w.Engines {
 			work.Go(func() {
 				s, rng := e.Session(), rand.New(rand.NewPCG(seed, uint64(i)))
 				for ctx.Err() == nil {
@@ -62,9 +63,9 @@ func TestMirrorsWhileRowsChange(t *testing.T) {
 			})
 		}
 		work.Go(func() { w.splitAndTransfer(ctx, t, rand.New(rand.NewPCG(seed, 9)), "t", rows) })
-		sessions, columns, left, length := 0, 0, 0, time.Duration(rounds(300, 1000))*time.Millisecond
+		sessions, columns, left, length := 0, 0, 0, time.Duration(sqltest.Rounds(300, 1000))*time.Millisecond
 		for began := time.Now(); sessions < 40 || changed.Load() < 40 || time.Since(began) < length; sessions++ {
-			s := w.engines[sessions%3].Session()
+			s := w.Engines[sessions%3].Session()
 			r, err := s.Run(t.Context(), "explain (analyze, dist, verify) "+[]string{
 				"select c, count(*), sum(b) from t where b > 3 group by c", "select count(*), sum(a) from t where b > 45",
 				"select a, b, c from t where b > 47", "select a, b from t order by b desc, a limit 4",
@@ -93,18 +94,18 @@ func TestMirrorsWhileRowsChange(t *testing.T) {
 func TestMirrorsBeyondMemoryLimit(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 1, func(o *txn.Options) { o.Programs = query.MirrorPrograms(100_000) })
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table small (a int primary key, b int)", nil},
 			{"create table other (a int primary key, b int)", nil},
 			{"create table large (a int primary key, b text)", nil},
-			{"insert into small select 60 * i + j, i from (values " + numbers(40) + ") x (i), (values " + numbers(60) + ") y (j)", nil},
+			{"insert into small select 60 * i + j, i from (values " + sqltest.Numbers(40) + ") x (i), (values " + sqltest.Numbers(60) + ") y (j)", nil},
 			{"insert into other select a, b from small", nil},
 			{"insert into large select a, a || '" + strings.Repeat("x", 100) + "' from small", nil},
 		})
 		columns := func(table string) bool {
-			return strings.Contains(said(t, s, "explain (analyze, dist, verify) select count(b) from "+table), "as columns")
+			return strings.Contains(sqltest.FirstColumn(t, s, "explain (analyze, dist, verify) select count(b) from "+table), "as columns")
 		}
 		for range 3 {
 			require.True(t, columns("small"))
@@ -118,7 +119,7 @@ func TestMirrorsBeyondMemoryLimit(t *testing.T) {
 func TestMirrorsServePartialHits(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 1, func(o *txn.Options) { o.Programs = query.MirrorPrograms(200_000) })
-		s := w.engines[1].Session()
+		s := w.Engines[1].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table t (a int primary key, b text, c text, d int)", nil},
@@ -130,7 +131,7 @@ func TestMirrorsServePartialHits(t *testing.T) {
 			"select a, b from t where d = 3 order by a desc limit 300", "select a, b from t where d = 3 order by a limit 200",
 			"select a, b from t order by b desc limit 3",
 		} {
-			require.Contains(t, said(t, s, "explain (analyze, dist, verify) "+sql), "as columns", sql)
+			require.Contains(t, sqltest.FirstColumn(t, s, "explain (analyze, dist, verify) "+sql), "as columns", sql)
 			play(t, s, []step{{"update t set d = d + 1 where a in (9, 700, 1500, 2400)", nil}})
 		}
 	})
@@ -139,7 +140,7 @@ func TestMirrorsServePartialHits(t *testing.T) {
 // Values that are stored apart are cached too, unless they are longer than a row can be.
 func TestMirrorsOfLargeValues(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table t (a int primary key, b text, c text, d int)", nil},
@@ -147,11 +148,11 @@ func TestMirrorsOfLargeValues(t *testing.T) {
 		})
 		const sql = "explain (analyze, dist, verify) select sum(length(b) * a), sum(d) from t"
 		for _, change := range []string{"d = 0 where a = 2", "d = 0 where a = 3", "b = b || 'x' where a = 15", "b = b || b where a = 1"} {
-			require.Contains(t, said(t, s, sql), "as columns", "before %s", change)
+			require.Contains(t, sqltest.FirstColumn(t, s, sql), "as columns", "before %s", change)
 			play(t, s, []step{{"update t set " + change, nil}})
-			require.Contains(t, said(t, s, "explain (analyze, dist, verify) select sum(d) from t"), "as columns")
+			require.Contains(t, sqltest.FirstColumn(t, s, "explain (analyze, dist, verify) select sum(d) from t"), "as columns")
 		}
-		said(t, s, sql)
+		sqltest.FirstColumn(t, s, sql)
 	})
 }
 
@@ -160,14 +161,14 @@ func TestMirrorsOfLargeValues(t *testing.T) {
 func TestMirrorsOfRangesOfKeys(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 1)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table t (a int primary key, b int) shard by hash (a) buckets 2", nil},
 			{"insert into t select i, i from generate_series(1, 3000) i", nil},
 		})
 		columns := func(cond string) bool {
-			return strings.Contains(said(t, s, "explain (analyze, dist, verify) select count(b), sum(b) from t where "+cond), "as columns")
+			return strings.Contains(sqltest.FirstColumn(t, s, "explain (analyze, dist, verify) select count(b), sum(b) from t where "+cond), "as columns")
 		}
 		require.False(t, columns("a > 1000"))
 		require.True(t, columns("b > 0"))
@@ -183,14 +184,14 @@ func TestMirrorsOfRangesOfKeys(t *testing.T) {
 func TestMirrorsAfterMerge(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 1)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table t (a int primary key, b int) shard by hash (a) buckets 2", nil},
 			{"insert into t select i, i from generate_series(1, 1000) i", nil},
 		})
 		columns := func() int {
-			return strings.Count(said(t, s, "explain (analyze, dist, verify) select count(b) from t"), "as columns")
+			return strings.Count(sqltest.FirstColumn(t, s, "explain (analyze, dist, verify) select count(b) from t"), "as columns")
 		}
 		before := columns()
 		require.Positive(t, before)
@@ -203,7 +204,7 @@ func TestMirrorsAfterMerge(t *testing.T) {
 // splitAndTransfer splits the shards of a table, and transfers their leadership.
 func (w *testCluster) splitAndTransfer(ctx context.Context, t *testing.T, rng *rand.Rand, name string, rows int) {
 	var table *catalog.Table
-	if err := w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
+	if err := w.Clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 		schema, err := catalog.Load(ctx, tx, nil)
 		if err == nil {
 			table = schema.Table(name)

@@ -84,7 +84,7 @@ func TestPageAgreesWithWholeResult(t *testing.T) {
 		t.Run(sharding, func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
 				w := boot(t, 1, 4)
-				s := w.engines[0].Session()
+				s := w.Engines[0].Session()
 				defer s.Close(t.Context())
 				createForum(t, s, 4000, sharding)
 				if strings.Contains(sharding, "range") {
@@ -108,7 +108,7 @@ func TestPageAgreesWithWholeResult(t *testing.T) {
 						}
 					}
 				}
-				require.Zero(t, w.engines[0].Memory().Used())
+				require.Zero(t, w.Engines[0].Memory().Used())
 			})
 		})
 	}
@@ -117,7 +117,7 @@ func TestPageAgreesWithWholeResult(t *testing.T) {
 // splitPosts splits the ordered table posts at some keys.
 func splitPosts(t *testing.T, w *testCluster, ids ...int64) {
 	t.Helper()
-	schema, _ := w.engines[0].CachedSchemas()
+	schema, _ := w.Engines[0].CachedSchemas()
 	for _, id := range ids {
 		row := make([]value.Value, 6)
 		row[0] = value.NewInt(value.Int4, id)
@@ -129,7 +129,7 @@ func splitPosts(t *testing.T, w *testCluster, ids ...int64) {
 // The keys that a page reads do not grow with its tables.
 func TestPageReadsInProportion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // not in parallel: the counters are those of the process
-		s := boot(t, 1, 4).engines[0].Session()
+		s := boot(t, 1, 4).Engines[0].Session()
 		defer s.Close(t.Context())
 		createForum(t, s, 20_000, " shard by range")
 		run(t, s, "analyze")
@@ -178,7 +178,7 @@ func TestPageReadsInProportion(t *testing.T) {
 func TestPageAsksFewShards(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 4)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		createForum(t, s, 2000, " shard by range")
 		for id := int64(100); id < 2000; id += 100 {
@@ -198,7 +198,7 @@ func TestPageAsksFewShards(t *testing.T) {
 // The order of a subquery reaches aggregates, windows, limits and the result through the joins that replace subqueries.
 func TestOrderSurvivesRewrites(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 4).engines[0].Session()
+		s := boot(t, 1, 4).Engines[0].Session()
 		defer s.Close(t.Context())
 		createForum(t, s, 300, " shard by hash (id)")
 		const last = "(select * from posts order by -id limit 4) p"
@@ -227,7 +227,7 @@ func TestOrderSurvivesRewrites(t *testing.T) {
 // A condition with an effect is tested in the order of a key or an index, and only until the limit is reached.
 func TestLimitStopsVolatileCondition(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 4).engines[0].Session()
+		s := boot(t, 1, 4).Engines[0].Session()
 		defer s.Close(t.Context())
 		createForum(t, s, 100, "")
 		run(t, s, "create sequence calls")
@@ -243,7 +243,7 @@ func TestLimitStopsVolatileCondition(t *testing.T) {
 // FOR UPDATE leaves the rows unlocked that a page looks up and does not return.
 func TestPageLocksOnlyItsRows(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := bootWaiting(t, 1, 4).engines[0]
+		e := bootWaiting(t, 1, 4).Engines[0]
 		s, other := e.Session(), e.Session()
 		defer s.Close(t.Context())
 		defer other.Close(t.Context())

@@ -11,13 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // Statements that only differ in constants share a plan, unless the plan depends on the constant.
 func TestConstants(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 3).engines[0].Session()
+		s := boot(t, 1, 3).Engines[0].Session()
 		defer s.Close(t.Context())
 		ask := func(sql string) [][]string {
 			t.Helper()
@@ -100,24 +101,24 @@ func TestPlansWhileTablesChange(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 2, 1)
 		const sql = "select count(*) from t where id = 1"
-		s, late := w.engines[1].Session(), w.engines[1].Session()
+		s, late := w.Engines[1].Session(), w.Engines[1].Session()
 		defer s.Close(t.Context())
 		defer late.Close(t.Context())
-		play(t, w.engines[0].Session(), []step{{"create table t (id int primary key)", nil}})
+		play(t, w.Engines[0].Session(), []step{{"create table t (id int primary key)", nil}})
 		play(t, late, []step{{"begin", nil}, {sql, []string{"0"}}})
-		before, _ := w.engines[1].CachedSchemas()
-		play(t, w.engines[0].Session(), []step{{"alter table t add column n int", nil}})
+		before, _ := w.Engines[1].CachedSchemas()
+		play(t, w.Engines[0].Session(), []step{{"alter table t add column n int", nil}})
 		var work sync.WaitGroup
 		for range 16 {
 			work.Go(func() {
-				s := w.engines[1].Session()
+				s := w.Engines[1].Session()
 				defer s.Close(t.Context())
 				_, err := s.Run(t.Context(), sql)
 				assert.NoError(t, err)
 			})
 		}
 		work.Wait()
-		latest, past := w.engines[1].CachedSchemas()
+		latest, past := w.Engines[1].CachedSchemas()
 		require.NotSame(t, before, latest)
 		require.Same(t, before, past)
 		play(t, late, []step{{sql, []string{"0"}}, {"commit", nil}})
@@ -131,7 +132,7 @@ func TestPlansWhileTablesChange(t *testing.T) {
 func TestPlansBySelectivity(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 4)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		var large, small []string
 		for i := range 2000 {
@@ -151,7 +152,7 @@ func TestPlansBySelectivity(t *testing.T) {
 			{"insert into person values " + strings.Join(small, ", "), nil},
 			{"analyze", nil},
 		})
-		require.NotNil(t, w.engines[0].Statistics(t.Context(), "job"))
+		require.NotNil(t, w.Engines[0].Statistics(t.Context(), "job"))
 		const sql = "select count(*), min(name) from job join person on owner = number where state = '%s'"
 		for _, c := range []struct {
 			state, want string
@@ -171,5 +172,40 @@ func TestPlansBySelectivity(t *testing.T) {
 		plans, err = s.Plans("select count(*) from job where id < 1 and owner < 1")
 		require.NoError(t, err)
 		require.LessOrEqual(t, len(plans), 8)
+	})
+}
+
+// A cached statement that reads no table needs no transaction.
+func TestTablelessStatementNeedsNoTransaction(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 2)
+		s := w.Engines[0].Session()
+		play(t, s, []step{{"create table t (a int)", nil}, {"select 1 + 1", []string{"2"}}, {"select (select count(*) from t)", []string{"0"}}})
+		require.True(t, s.IsTableless("select 1 + 2"))
+		require.False(t, s.IsTableless("select (select count(*) from t)"))
+		play(t, s, []step{{"select 't'::regclass", []string{"t"}}})
+		require.False(t, s.IsTableless("select 't'::regclass"), "another session can drop it")
+		play(t, s, []step{{"select 1 + 2", []string{"3"}}, {"select 1 + 'x'", []string{"!22P02"}}, {"select 1 + 0", []string{"1"}}})
+	})
+}
+
+// A constant that decides whether a partial index can be used does not share the plan of others, and other constants still
+// share one.
+func TestPlansForConstantsOfIndexes(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 2).Engines[0].Session()
+		play(t, s, []step{{"create table t (id int primary key, a int, b text)", nil}, {"create index t_open on t (a) where b = 'open'", nil}})
+		const open = "select id from t where a = 1 and b = 'open'"
+		for range 2 {
+			for _, sql := range []string{"select id from t where a = 2 and b = 'closed'", open, "select id from t where a = 3 and b = 'late'", "select id from t where a = 4 and b = 'open'"} {
+				ids := sqltest.FirstColumn(t, s, sql)
+				require.Empty(t, ids)
+			}
+		}
+		plans, err := s.Plans(open)
+		require.NoError(t, err)
+		require.Len(t, plans, 2)
+		require.Contains(t, plans[0], "index t_open")
+		require.NotContains(t, plans[1], "index t_open")
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/stats"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/testdata/reads"
 )
@@ -21,15 +22,15 @@ func TestAnalyzeLeavesOtherTablesAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // not parallel: it counts the reads of the process
 		const tables = 40
 		w := boot(t, 1, 0)
-		s := streamingSession(t, w.engines[0])
+		s := streamingSession(t, w.Engines[0])
 		for i := range tables {
 			run(t, s, fmt.Sprintf("create table t%d (k int primary key)", i))
 		}
-		runEach(t, s, "create view v as table t0", "analyze", "table v", "table t1")
+		sqltest.RunEach(t, s, "create view v as table t0", "analyze", "table v", "table t1")
 		var known *catalog.AllStatistics
 		load := func() (keys int64) { // as another node does
 			before := reads.Total().Keys
-			require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) (err error) {
+			require.NoError(t, w.Clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) (err error) {
 				known, err = catalog.LoadStatistics(t.Context(), tx, known)
 				return err
 			}))
@@ -38,21 +39,21 @@ func TestAnalyzeLeavesOtherTablesAlone(t *testing.T) {
 			return keys
 		}
 		load()
-		runEach(t, s, "insert into t0 values (1)", "analyze t0")
+		sqltest.RunEach(t, s, "insert into t0 values (1)", "analyze t0")
 		for sql, misses := range map[string]int64{"table v": 1, "table t1": 0} {
 			before := stats.PlanCacheMisses.Load()
 			run(t, s, sql)
 			require.Equal(t, misses, stats.PlanCacheMisses.Load()-before, sql)
 		}
-		runEach(t, s, "drop table t2", "alter table t3 alter k type text")
+		sqltest.RunEach(t, s, "drop table t2", "alter table t3 alter k type text")
 		require.Less(t, load(), int64(tables/2))
 
 		// 0.4.0 raises the epoch without an entry in the log.
-		require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
+		require.NoError(t, w.Clients[0].Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
 			require.NoError(t, tx.Put(catalog.First.Key("statistics/00001000"), []byte(`{"Rows":7}`)))
 			return tx.Put(catalog.First.Key("census"), binary.BigEndian.AppendUint64(nil, known.Epoch+1))
 		}))
-		runEach(t, s, "insert into t0 values (2)", "analyze t0")
+		sqltest.RunEach(t, s, "insert into t0 values (2)", "analyze t0")
 		load()
 	})
 }
@@ -62,13 +63,13 @@ func TestStatisticsLoadAtFirstUse(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const tables = 60
 		w := boot(t, 1, 0)
-		s := streamingSession(t, w.engines[0])
+		s := streamingSession(t, w.Engines[0])
 		for i := range tables {
 			run(t, s, fmt.Sprintf("create table t%d as select g %% 7 as k from generate_series(1, %d) g", i, 70+7*i))
 		}
-		runEach(t, s, "analyze", "create table fresh (k int) with (autovacuum_enabled = false)")
+		sqltest.RunEach(t, s, "analyze", "create table fresh (k int) with (autovacuum_enabled = false)")
 		time.Sleep(time.Minute) // in virtual time: statistics are read at a past timestamp
-		restarted, err := query.New(w.Node(1), w.clients[0], query.Options{})
+		restarted, err := query.New(w.Node(1), w.Clients[0], query.Options{})
 		require.NoError(t, err)
 		other := streamingSession(t, restarted)
 		requireSamePlan := func(table string) {
@@ -81,7 +82,7 @@ func TestStatisticsLoadAtFirstUse(t *testing.T) {
 		requireSamePlan("fresh")
 		require.Equal(t, 2, restarted.LoadedStatistics())
 
-		runEach(t, s, "insert into t1 select 3 from generate_series(1, 500)", "insert into fresh values (3), (3)", "analyze")
+		sqltest.RunEach(t, s, "insert into t1 select 3 from generate_series(1, 500)", "insert into fresh values (3), (3)", "analyze")
 		time.Sleep(time.Minute)
 		requireSamePlan("t1")
 		requireSamePlan("fresh")

@@ -12,7 +12,7 @@ import (
 // The estimates of EXPLAIN do not tell whether hidden values match a pattern.
 func TestEstimatesHideRows(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table t as select g % 2 = 0 as public, case when g % 2 = 1 then 'QQ' else '' end || g as s from generate_series(1, 500) g", nil},

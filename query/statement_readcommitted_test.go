@@ -18,25 +18,15 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
-
-// runBlock runs a block. After an error it rolls back.
-func runBlock(ctx context.Context, s *query.Session, statements ...string) error {
-	for _, sql := range append(append([]string{"begin isolation level read committed"}, statements...), "commit") {
-		if _, err := s.Run(ctx, sql); err != nil {
-			_, _ = s.Run(ctx, "rollback")
-			return fmt.Errorf("%s: %w", sql, err)
-		}
-	}
-	return nil
-}
 
 // Sessions that read a row and then change it do not fail at READ COMMITTED, and lose no change, however they find the row.
 func TestReadCommittedLosesNoIncrement(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 2)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table t (id int primary key, n int, name text unique)", nil},
@@ -46,14 +36,14 @@ func TestReadCommittedLosesNoIncrement(t *testing.T) {
 		var work sync.WaitGroup
 		for i := range sessions {
 			work.Go(func() {
-				s := w.engines[i%3].Session()
+				s := w.Engines[i%3].Session()
 				defer s.Close(t.Context())
 				_, err := s.Run(t.Context(), "set default_transaction_isolation = 'read committed'")
 				assert.NoError(t, err)
 				for range each {
 					_, err := s.Run(t.Context(), "update t set n = n + 1 where id = 4")
 					assert.NoError(t, err)
-					assert.NoError(t, runBlock(t.Context(), s, "select n from t where id = 1", "update t set n = n + 1 where id = 1", "update t set n = n + 1 where n >= 0 and id = 1 + 1",
+					assert.NoError(t, sqltest.RunBlock(t.Context(), s, "select n from t where id = 1", "update t set n = n + 1 where id = 1", "update t set n = n + 1 where n >= 0 and id = 1 + 1",
 						"insert into t values (9, 1, 'c') on conflict (name) do update set n = t.n + 1"))
 				}
 			})
@@ -69,7 +59,7 @@ func TestReadCommittedLosesNoIncrement(t *testing.T) {
 func TestReadCommittedMaintainsNewIndexes(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWithoutTableLocks(t, 1, 1)
-		s, other := w.engines[0].Session(), w.engines[0].Session()
+		s, other := w.Engines[0].Session(), w.Engines[0].Session()
 		defer s.Close(t.Context())
 		defer other.Close(t.Context())
 		play(t, s, []step{{"create table t (id int primary key, n int)", nil}, {"insert into t values (1, 0)", nil}})
@@ -95,14 +85,14 @@ func TestReadCommittedWaitsWhileColumnIsAdded(t *testing.T) {
 	} {
 		virtualtime.Run(t, name, func(t *testing.T) {
 			w := bootWithoutTableLocks(t, 1, 1)
-			holder, waiter := w.sessions(t)[0], w.sessions(t)[0]
+			holder, waiter := w.Sessions(t)[0], w.Sessions(t)[0]
 			play(t, holder, []step{
 				{"create table t (id int primary key, n int)", nil}, {"insert into t values (1, 0)", nil},
 				{beginReadCommitted, nil}, {"select from t where id = 1 for update", nil},
 			})
 			play(t, waiter, []step{{beginReadCommitted, nil}})
-			done := later(t, waiter, sql)
-			requireWaits(t, done)
+			done := sqltest.Later(t, waiter, sql)
+			sqltest.RequireWaits(t, done)
 			play(t, holder, []step{{"alter table t add c int", nil}, {"update t set n = 1, c = 2", nil}, {"commit", nil}})
 			require.Equal(t, []string{"1"}, <-done)
 		})
@@ -118,14 +108,14 @@ func TestReadCommittedWaitsUntilNewSchemaIsLeased(t *testing.T) {
 	} {
 		virtualtime.Run(t, name, func(t *testing.T) {
 			w := bootWithoutTableLocks(t, 1, 1)
-			holder, waiter, other := w.sessions(t)[0], w.sessions(t)[0], w.sessions(t)[0]
+			holder, waiter, other := w.Sessions(t)[0], w.Sessions(t)[0], w.Sessions(t)[0]
 			play(t, holder, []step{
 				{"create table t (id int primary key, n int)", nil}, {"insert into t values (1, 1), (2, 0)", nil},
 				{beginReadCommitted, nil}, {"select from t where id = 1 for update", nil},
 			})
 			play(t, waiter, []step{{beginReadCommitted, nil}, {"select from t where id = 0", nil}})
-			done := later(t, waiter, sql)
-			requireWaits(t, done)
+			done := sqltest.Later(t, waiter, sql)
+			sqltest.RequireWaits(t, done)
 			play(t, other, []step{{"alter table t add c int", nil}, {"select from t where id = 0", nil}, {"update t set n = 1, c = 2 where id = 2", nil}})
 			play(t, holder, []step{{"rollback", nil}})
 			require.Equal(t, []string{"1"}, slices.Compact(<-done))
@@ -137,13 +127,13 @@ func TestReadCommittedWaitsUntilNewSchemaIsLeased(t *testing.T) {
 func TestReadCommittedDeadlock(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 3, 4)
-		s, other := w.engines[0].Session(), w.engines[1].Session()
+		s, other := w.Engines[0].Session(), w.Engines[1].Session()
 		defer s.Close(t.Context())
 		defer other.Close(t.Context())
 		play(t, s, []step{{"create table t (id int primary key, n int)", nil}, {"insert into t select i, 0 from generate_series(1, 8) i", nil}})
 		play(t, s, []step{{"begin isolation level read committed", nil}, {"update t set n = 1 where id = 1", nil}})
 		play(t, other, []step{{"begin isolation level read committed", nil}, {"update t set n = 2 where id = 2", nil}})
-		first, second := later(t, s, "update t set n = 1 where id = 2"), later(t, other, "update t set n = 2 where id = 1")
+		first, second := sqltest.Later(t, s, "update t set n = 1 where id = 2"), sqltest.Later(t, other, "update t set n = 2 where id = 1")
 		select {
 		case a := <-first:
 			require.Equal(t, []string{"!40P01"}, a)
@@ -163,7 +153,7 @@ func TestReadCommittedSurvivesLeaders(t *testing.T) {
 		seed := harness.Seed()
 		t.Logf("seed %d (PHANTOM_SEED)", seed)
 		w := bootWaiting(t, 3, 2)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{{"create table t (id int primary key, n int)", nil}, {"insert into t select i, 0 from generate_series(1, 4) i", nil}})
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
@@ -173,11 +163,11 @@ func TestReadCommittedSurvivesLeaders(t *testing.T) {
 		for i := range 6 {
 			work.Go(func() {
 				rng := rand.New(rand.NewPCG(seed, uint64(i)))
-				s := w.engines[i%3].Session()
+				s := w.Engines[i%3].Session()
 				defer s.Close(t.Context())
 				for ctx.Err() == nil {
 					add := func() string { return fmt.Sprintf("update t set n = n + 1 where id = %d", 1+rng.IntN(4)) }
-					switch err := runBlock(t.Context(), s, add(), add()); sqlstate.Of(err) {
+					switch err := sqltest.RunBlock(t.Context(), s, add(), add()); sqlstate.Of(err) {
 					case "":
 						acknowledged.Add(2)
 					case sqlstate.StatementUnknown:
@@ -219,7 +209,7 @@ func TestReadCommittedSurvivesLeaders(t *testing.T) {
 func TestDefaultReadCommitted(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaiting(t, 1, 1)
-		e, err := query.New(w.Node(1), w.clients[0], query.Options{ReadCommitted: true})
+		e, err := query.New(w.Node(1), w.Clients[0], query.Options{ReadCommitted: true})
 		require.NoError(t, err)
 		show := []step{{"show transaction_isolation", []string{"read committed"}}, {"begin", nil}, {"show transaction_isolation", []string{"read committed"}}, {"rollback", nil}}
 		s := e.Session()
@@ -227,17 +217,17 @@ func TestDefaultReadCommitted(t *testing.T) {
 		play(t, s, show)
 		play(t, s, []step{{"set default_transaction_isolation = 'serializable'", nil}, {"begin", nil}, {"show transaction_isolation", []string{"serializable"}}, {"rollback", nil}})
 
-		play(t, w.engines[0].Session(), []step{
+		play(t, w.Engines[0].Session(), []step{
 			{"show transaction_isolation", []string{"serializable"}},
 			{"create database shop", nil}, {"alter database shop set default_transaction_isolation = 'read committed'", nil},
 		})
-		db := w.engines[0].OpenDB("shop")
+		db := w.Engines[0].OpenDB("shop")
 		defer db.Close()
 		var level string
 		require.NoError(t, db.QueryRowContext(t.Context(), "show transaction_isolation").Scan(&level))
 		require.Equal(t, "read committed", level)
 
-		first := w.engines[0].DB()
+		first := w.Engines[0].DB()
 		defer first.Close()
 		tx, err := first.BeginTx(t.Context(), &sql.TxOptions{Isolation: sql.LevelReadCommitted})
 		require.NoError(t, err)

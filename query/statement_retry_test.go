@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -17,14 +18,14 @@ import (
 func TestDeleteIsRetriedAfterAddColumn(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWithoutTableLocks(t, 1, 1)
-		s, other := w.engines[0].Session(), w.engines[0].Session()
+		s, other := w.Engines[0].Session(), w.Engines[0].Session()
 		defer s.Close(t.Context())
 		defer other.Close(t.Context())
 		play(t, s, []step{{"create table t (a int primary key, b int)", nil}})
 		for i := range 3 {
 			play(t, s, []step{{"insert into t (a, b) select i, 0 from generate_series(1, 10) i", nil}})
-			done := later(t, s, "delete from t where a <= (select 10 * count(*) from pg_sleep(10))")
-			requireWaits(t, done)
+			done := sqltest.Later(t, s, "delete from t where a <= (select 10 * count(*) from pg_sleep(10))")
+			sqltest.RequireWaits(t, done)
 			play(t, other, []step{{fmt.Sprintf("alter table t add column c%d int", i), nil}})
 			require.Empty(t, done, "the DELETE has ended before the column was added")
 			require.Empty(t, <-done)
@@ -41,17 +42,17 @@ type waitingStatement struct {
 
 func bootWaitingStatement(t *testing.T) waitingStatement {
 	w := bootWaiting(t, 1, 1)
-	s := w.sessions(t)[0]
-	runEach(t, s, "create table t (id int primary key, n int)", "insert into t values (1, 0), (2, 0)")
-	return waitingStatement{t, s, w.sessions(t)[0]}
+	s := w.Sessions(t)[0]
+	sqltest.RunEach(t, s, "create table t (id int primary key, n int)", "insert into t values (1, 0), (2, 0)")
+	return waitingStatement{t, s, w.Sessions(t)[0]}
 }
 
 // run runs sql, which must read and then change row 2 of t. While it waits, the other session runs some steps, and then commits.
 func (w waitingStatement) run(sql string, meanwhile ...step) []string {
 	w.t.Helper()
-	runEach(w.t, w.other, beginReadCommitted, "update t set n = n + 1 where id = 2")
-	done := later(w.t, w.s, sql)
-	requireWaits(w.t, done)
+	sqltest.RunEach(w.t, w.other, beginReadCommitted, "update t set n = n + 1 where id = 2")
+	done := sqltest.Later(w.t, w.s, sql)
+	sqltest.RequireWaits(w.t, done)
 	play(w.t, w.other, append(meanwhile, step{"commit", nil}))
 	return <-done
 }
@@ -60,7 +61,7 @@ func (w waitingStatement) run(sql string, meanwhile ...step) []string {
 func TestUnlockWaitsForLastAttempt(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaitingStatement(t)
-		runEach(t, w.s, "select pg_advisory_lock(2)", beginReadCommitted)
+		sqltest.RunEach(t, w.s, "select pg_advisory_lock(2)", beginReadCommitted)
 		got := w.run("select id from t where pg_advisory_unlock(id) for update", step{"select pg_try_advisory_lock(2)", []string{"f"}})
 		require.Equal(t, []string{"2"}, got)
 		play(t, w.other, []step{{"select pg_try_advisory_lock(2)", []string{"t"}}})
@@ -73,16 +74,16 @@ func TestUnlockIsCompletedBeforeWaits(t *testing.T) {
 		w := bootWaitingStatement(t)
 		run(t, w.s, "select pg_advisory_lock(1)")
 		run(t, w.other, "select pg_advisory_lock(2)")
-		done := later(t, w.s, "do $$ begin perform pg_advisory_unlock(1); perform pg_advisory_lock(2); end $$")
-		requireWaits(t, done)
-		runEach(t, w.other, "select pg_advisory_lock(1)", "select pg_advisory_unlock_all()")
+		done := sqltest.Later(t, w.s, "do $$ begin perform pg_advisory_unlock(1); perform pg_advisory_lock(2); end $$")
+		sqltest.RequireWaits(t, done)
+		sqltest.RunEach(t, w.other, "select pg_advisory_lock(1)", "select pg_advisory_unlock_all()")
 		require.Empty(t, <-done)
 
 		got := w.run("do $$ begin perform sum(n) from t; perform pg_advisory_unlock(2), pg_sleep(0.01); update t set n = 0 where id = 2; end $$",
 			step{"select pg_try_advisory_lock(2)", []string{"t"}})
 		require.Equal(t, []string{"!40001"}, got)
 
-		runEach(t, w.s, "select pg_advisory_lock(3)", beginReadCommitted)
+		sqltest.RunEach(t, w.s, "select pg_advisory_lock(3)", beginReadCommitted)
 		require.Empty(t, w.run("do $$ begin perform pg_advisory_unlock(3); update t set n = 0 where id + 0 = 2; end $$", step{"select pg_advisory_lock(3)", nil}))
 	})
 }
@@ -91,7 +92,7 @@ func TestUnlockIsCompletedBeforeWaits(t *testing.T) {
 func TestRewoundSequenceEndsRetries(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaitingStatement(t)
-		runEach(t, w.s, "create sequence s start 50", "select nextval('s')")
+		sqltest.RunEach(t, w.s, "create sequence s start 50", "select nextval('s')")
 		const conflict = "perform sum(n) from t; update t set n = v where id = 2; end $$"
 		require.Empty(t, w.run("do $$ declare v int; begin perform setval('s', 10); v := nextval('s'); "+conflict))
 		play(t, w.s, []step{{"select n from t where id = 2", []string{"11"}}})
@@ -124,7 +125,7 @@ func TestFetchEndsRetries(t *testing.T) {
 func TestRetryKeepsModeOfBlock(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaitingStatement(t)
-		runEach(t, w.s, "begin", "set default_transaction_isolation = 'read committed'", "set default_transaction_read_only = on")
+		sqltest.RunEach(t, w.s, "begin", "set default_transaction_isolation = 'read committed'", "set default_transaction_read_only = on")
 		require.Equal(t, []string{"1"}, w.run("select n from t where id + 0 = 2 for update"))
 		play(t, w.s, []step{{"show transaction_isolation", []string{"serializable"}}})
 	})
@@ -134,7 +135,7 @@ func TestRetryKeepsModeOfBlock(t *testing.T) {
 func TestRetryKeepsLoadedRows(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWaitingStatement(t)
-		runEach(t, w.s, "create table loaded (id int primary key, pad text)", beginReadCommitted)
+		sqltest.RunEach(t, w.s, "create table loaded (id int primary key, pad text)", beginReadCommitted)
 		require.NoError(t, w.s.RunAll(t.Context(), "copy loaded from stdin", func(r *query.Result) error {
 			for i := range int64(3000) {
 				require.NoError(t, r.Copy.Add(t.Context(), []value.Value{value.NewInt(value.Int4, i), value.NewText(strings.Repeat("x", 1000))}))
@@ -156,8 +157,8 @@ func TestQueryStringIsBlock(t *testing.T) {
 		require.NoError(t, w.s.RunAll(t.Context(), "lock table t in share mode; set constraints all deferred; insert into child values (3); insert into t values (3, 0)",
 			func(r *query.Result) error {
 				if r.Command == "LOCK TABLE" {
-					done = later(t, w.other, "update t set n = 1 where id = 3 returning id")
-					requireWaits(t, done)
+					done = sqltest.Later(t, w.other, "update t set n = 1 where id = 3 returning id")
+					sqltest.RequireWaits(t, done)
 				}
 				return nil
 			}))

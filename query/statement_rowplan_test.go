@@ -14,17 +14,18 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/internal/base/stats"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
 // fewRowsSchema has each kind of key by which a statement finds few rows.
 var fewRowsSchema = []step{
-	{sql: "create table owner (id int primary key, name text unique, score numeric(6,2), note varchar(8), born date)"},
-	{sql: "create table pet (owner int references owner on delete cascade, n smallint, kind text check (kind <> 'x'), friend int, primary key (owner, n))"},
-	{sql: "create index on pet (kind)"},
-	{sql: "insert into owner select i, 'o' || i, nullif(i % 7, 0) * 1.25, case when i % 3 > 0 then 'n' || i end, date '2020-01-01' + i from generate_series(1, 600) i"},
-	{sql: "insert into pet select i / 3 + 1, i % 3, 'k' || i % 150, nullif(i % 700, 5) from generate_series(0, 1500) i"},
-	{sql: "analyze"},
+	{SQL: "create table owner (id int primary key, name text unique, score numeric(6,2), note varchar(8), born date)"},
+	{SQL: "create table pet (owner int references owner on delete cascade, n smallint, kind text check (kind <> 'x'), friend int, primary key (owner, n))"},
+	{SQL: "create index on pet (kind)"},
+	{SQL: "insert into owner select i, 'o' || i, nullif(i % 7, 0) * 1.25, case when i % 3 > 0 then 'n' || i end, date '2020-01-01' + i from generate_series(1, 600) i"},
+	{SQL: "insert into pet select i / 3 + 1, i % 3, 'k' || i % 150, nullif(i % 700, 5) from generate_series(0, 1500) i"},
+	{SQL: "analyze"},
 }
 
 // fewRowsStatements have # in the place of a number. Queries come first.
@@ -72,25 +73,25 @@ func TestFewRowsAgreeWithNaiveExecutor(t *testing.T) {
 	t.Logf("PHANTOM_SEED=%d repeats it", harness.Seed())
 	for _, nodes := range []int{1, 3} {
 		virtualtime.Run(t, fmt.Sprint("nodes=", nodes), func(t *testing.T) {
-			s := boot(t, nodes, 0).engines[nodes-1].Session()
+			s := boot(t, nodes, 0).Engines[nodes-1].Session()
 			defer s.Close(t.Context())
 			play(t, s, fewRowsSchema)
-			play(t, s, []step{{sql: "set verify = on"}})
+			play(t, s, []step{{SQL: "set verify = on"}})
 			rng := rand.New(rand.NewPCG(harness.Seed(), uint64(nodes)))
 			for range slowtest.Rounds(1, 12) {
-				play(t, s, []step{{sql: "begin"}})
+				play(t, s, []step{{SQL: "begin"}})
 				for _, i := range rng.Perm(len(fewRowsStatements)) {
 					sql, near := fewRowsStatements[i], rng.IntN(1+rng.IntN(640))
 					for strings.Contains(sql, "#") {
 						sql = strings.Replace(sql, "#", fmt.Sprint(near+rng.IntN(2)), 1)
 					}
-					play(t, s, []step{{sql: "savepoint s"}})
+					play(t, s, []step{{SQL: "savepoint s"}})
 					if _, err := s.Run(t.Context(), sql); err != nil {
 						require.Contains(t, []string{"22", "23"}, string(sqlstate.Of(err))[:2], "%s: %v", sql, err)
-						play(t, s, []step{{sql: "rollback to s"}})
+						play(t, s, []step{{SQL: "rollback to s"}})
 					}
 				}
-				play(t, s, []step{{sql: "commit"}})
+				play(t, s, []step{{SQL: "commit"}})
 			}
 		})
 	}
@@ -99,15 +100,15 @@ func TestFewRowsAgreeWithNaiveExecutor(t *testing.T) {
 // A range with few stored rows can have any number of rows that the transaction has written.
 func TestShortRangeHasAllOwnRows(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 0).engines[0].Session()
+		s := boot(t, 1, 0).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
-			{sql: "create table item (list int, n int, tag int, primary key (list, n))"},
-			{sql: "create index on item (tag)"},
-			{sql: "create table copied (n int primary key)"},
-			{sql: "insert into item select 7, g, g from generate_series(61, 70) g"},
-			{sql: "insert into item select 8, g, g from generate_series(101, 900) g"},
-			{sql: "analyze"},
+			{SQL: "create table item (list int, n int, tag int, primary key (list, n))"},
+			{SQL: "create index on item (tag)"},
+			{SQL: "create table copied (n int primary key)"},
+			{SQL: "insert into item select 7, g, g from generate_series(61, 70) g"},
+			{SQL: "insert into item select 8, g, g from generate_series(101, 900) g"},
+			{SQL: "analyze"},
 		})
 		for sql, want := range map[string]int{
 			"select n from item where list = 7":                                70,
@@ -119,17 +120,17 @@ func TestShortRangeHasAllOwnRows(t *testing.T) {
 			"insert into copied select n from item where list = 7 returning n": 70,
 		} {
 			play(t, s, []step{
-				{sql: "begin isolation level read committed"},
-				{sql: "insert into item select 7, g, g from generate_series(1, 60) g"},
-				{sql: "update item set tag = 0 where list = 8 and n <= 145"},
+				{SQL: "begin isolation level read committed"},
+				{SQL: "insert into item select 7, g, g from generate_series(1, 60) g"},
+				{SQL: "update item set tag = 0 where list = 8 and n <= 145"},
 			})
 			if got := len(run(t, s, sql).Rows); got != want {
 				t.Errorf("%s returns %d rows, expected %d", sql, got, want)
 			}
 			play(t, s, []step{
-				{sql: "merge into copied c using (select n from item where list = 7) i on c.n = -i.n when not matched then insert values (-i.n)"},
+				{SQL: "merge into copied c using (select n from item where list = 7) i on c.n = -i.n when not matched then insert values (-i.n)"},
 				{"select count(*) from copied where n < 0", []string{"70"}},
-				{sql: "rollback"},
+				{SQL: "rollback"},
 			})
 		}
 	})
@@ -137,10 +138,10 @@ func TestShortRangeHasAllOwnRows(t *testing.T) {
 
 func TestRowPlanChecksLimitsOfEmptyRange(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 0).engines[0].Session()
+		s := boot(t, 1, 0).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
-			{sql: "create table pair (a int, b int, primary key (a, b))"},
+			{SQL: "create table pair (a int, b int, primary key (a, b))"},
 			{"select b from pair where a = 9 order by b % 2 limit -1", []string{"!2201W"}},
 			{"select b from pair where a = 9 order by b % 2 offset -1", []string{"!2201X"}},
 			{"select b from pair where a = 9 order by b % 2 limit 1 / 0", []string{"!22012"}},
@@ -151,12 +152,12 @@ func TestRowPlanChecksLimitsOfEmptyRange(t *testing.T) {
 // A row whose large value a statement needs goes to the vectorized executor, before any volatile function is called.
 func TestRowPlanMeetsLargeValue(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 0).engines[0].Session()
+		s := boot(t, 1, 0).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
-			{sql: "create sequence calls"},
-			{sql: "create table doc (id int primary key, n int, body text)"},
-			{sql: "insert into doc values (1, 5, repeat('ab', 1000000))"},
+			{SQL: "create sequence calls"},
+			{SQL: "create table doc (id int primary key, n int, body text)"},
+			{SQL: "insert into doc values (1, 5, repeat('ab', 1000000))"},
 			{"select n from doc where id = 1", []string{"5"}},
 			{"select nextval('calls'), length(body) from doc where id = 1", []string{"1|2000000"}},
 			{"update doc set n = nextval('calls') where id = 1 returning n", []string{"2"}},
@@ -169,21 +170,21 @@ func TestRowPlanMeetsLargeValue(t *testing.T) {
 func TestCommitValidatesWhatWasRead(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 0)
-		setup := w.engines[0].Session()
+		setup := w.Engines[0].Session()
 		defer setup.Close(t.Context())
 		play(t, setup, fewRowsSchema)
-		for node, e := range w.engines { // one reads directly, the others by fragments
+		for node, e := range w.Engines { // one reads directly, the others by fragments
 			s := e.Session()
 			defer s.Close(t.Context())
 			for i, other := range []step{
-				{sql: "update pet set friend = friend + 1 where owner = 2 and n = 1"},
-				{sql: "insert into pet values (%d, 7, 'k77')"},
+				{SQL: "update pet set friend = friend + 1 where owner = 2 and n = 1"},
+				{SQL: "insert into pet values (%d, 7, 'k77')"},
 				{"update pet set friend = friend + 1 where owner = 3 and n = 1", []string{"!40001"}},
 				{"insert into pet values (%d, 8, 'k7')", []string{"!40001"}},
 			} {
-				play(t, s, []step{{sql: "analyze"}, {sql: "begin"}, {sql: "select sum(friend) from pet where kind = 'k7'"}})
-				play(t, setup, []step{{sql: strings.Replace(other.sql, "%d", fmt.Sprint(1+node), 1)}})
-				play(t, s, []step{{sql: fmt.Sprintf("update owner set score = %d where id = 9", i)}, {"commit", other.want}})
+				play(t, s, []step{{SQL: "analyze"}, {SQL: "begin"}, {SQL: "select sum(friend) from pet where kind = 'k7'"}})
+				play(t, setup, []step{{SQL: strings.Replace(other.SQL, "%d", fmt.Sprint(1+node), 1)}})
+				play(t, s, []step{{SQL: fmt.Sprintf("update owner set score = %d where id = 9", i)}, {"commit", other.Want}})
 			}
 		}
 	})
@@ -193,24 +194,24 @@ func TestCommitValidatesWhatWasRead(t *testing.T) {
 func TestPageValidatesItsRows(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 0)
-		s, other := w.engines[0].Session(), w.engines[0].Session()
+		s, other := w.Engines[0].Session(), w.Engines[0].Session()
 		defer s.Close(t.Context())
 		defer other.Close(t.Context())
-		runEach(t, s, "create table t (id int primary key, n int)", "insert into t select 2 * g, 0 from generate_series(1, 2000) g", "analyze")
+		sqltest.RunEach(t, s, "create table t (id int primary key, n int)", "insert into t select 2 * g, 0 from generate_series(1, 2000) g", "analyze")
 		for _, write := range []step{
-			{sql: "insert into t values (15, 0)"},
-			{sql: "update t set n = 1 where id = 8"},
+			{SQL: "insert into t values (15, 0)"},
+			{SQL: "update t set n = 1 where id = 8"},
 			{"update t set n = 1 where id = 14", []string{"!40001"}},
 			{"insert into t values (13, 0)", []string{"!40001"}},
 		} {
-			play(t, s, []step{{sql: "begin isolation level serializable"}, {"select id from t where id > 9 order by id limit 3", []string{"10", "12", "14"}}})
-			runEach(t, other, write.sql)
-			play(t, s, []step{{sql: "update t set n = n + 1 where id = 1000"}, {"commit", write.want}})
+			play(t, s, []step{{SQL: "begin isolation level serializable"}, {"select id from t where id > 9 order by id limit 3", []string{"10", "12", "14"}}})
+			sqltest.RunEach(t, other, write.SQL)
+			play(t, s, []step{{SQL: "update t set n = n + 1 where id = 1000"}, {"commit", write.Want}})
 		}
-		w.splitAnywhere(t, rand.New(rand.NewPCG(1, 1)), 10)
-		runEach(t, s, "set verify = on")
+		w.SplitAnywhere(t, rand.New(rand.NewPCG(1, 1)), 10)
+		sqltest.RunEach(t, s, "set verify = on")
 		for from := 0; from < 4000; from += 100 {
-			runEach(t, s, fmt.Sprintf("select id from t where id > %d order by id limit 60", from))
+			sqltest.RunEach(t, s, fmt.Sprintf("select id from t where id > %d order by id limit 60", from))
 		}
 	})
 }
@@ -220,23 +221,23 @@ func TestPageValidatesItsRows(t *testing.T) {
 func TestLeasedWritersNoticeChanges(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWithoutTableLocks(t, 3, 0)
-		ddl, writer := w.engines[0].Session(), w.engines[1].Session()
+		ddl, writer := w.Engines[0].Session(), w.Engines[1].Session()
 		defer ddl.Close(t.Context())
 		defer writer.Close(t.Context())
-		play(t, ddl, []step{{sql: "create table t (id int primary key, v int)"}})
+		play(t, ddl, []step{{SQL: "create table t (id int primary key, v int)"}})
 		for _, level := range []string{"serializable", "repeatable read", "read committed"} {
 			for i, change := range []string{
 				"create index on t (v)", "create table child (id int references t)", "drop table child", "begin; lock table t; commit",
 				"begin isolation level repeatable read; lock table t; commit", "alter table t add check (v > 0)",
 			} {
-				play(t, writer, []step{{sql: "select 1 from t where id = 0"}, {sql: "begin isolation level " + level}, {sql: "insert into t values (1, 1)"}})
+				play(t, writer, []step{{SQL: "select 1 from t where id = 0"}, {SQL: "begin isolation level " + level}, {SQL: "insert into t values (1, 1)"}})
 				for sql := range strings.SplitSeq(change, "; ") {
-					play(t, ddl, []step{{sql: sql}})
+					play(t, ddl, []step{{SQL: sql}})
 				}
 				t.Log(level, change)
 				play(t, writer, []step{
 					{"commit", []string{"!40001"}},
-					{sql: "begin isolation level " + level}, {sql: fmt.Sprintf("insert into t values (2, %d)", 1+i)}, {sql: "commit"},
+					{SQL: "begin isolation level " + level}, {SQL: fmt.Sprintf("insert into t values (2, %d)", 1+i)}, {SQL: "commit"},
 					{fmt.Sprintf("delete from t where v = %d returning id", 1+i), []string{"2"}},
 				})
 			}
@@ -248,13 +249,13 @@ func TestLeasedWritersNoticeChanges(t *testing.T) {
 func TestUnusedColumnsDoNotConflict(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 2)
-		other := w.engines[0].Session()
+		other := w.Engines[0].Session()
 		defer other.Close(t.Context())
-		play(t, other, []step{{sql: "create table shop (id int primary key, tax numeric, sold int)"}, {sql: "create table sale (id int primary key, n int)"},
-			{sql: "insert into sale select i, 0 from generate_series(1, 8) i"}})
+		play(t, other, []step{{SQL: "create table shop (id int primary key, tax numeric, sold int)"}, {SQL: "create table sale (id int primary key, n int)"},
+			{SQL: "insert into sale select i, 0 from generate_series(1, 8) i"}})
 		const tax, sell = "select tax from shop where id = 1", "update shop set sold = sold + 1 where id = 1"
 		aborted := []string{"!40001"}
-		for _, e := range w.engines {
+		for _, e := range w.Engines {
 			s := e.Session()
 			defer s.Close(t.Context())
 			for _, write := range []string{"update sale set n = n + 1 where id = 1", "update sale set n = n + 1"} { // one shard, and two
@@ -274,20 +275,20 @@ func TestUnusedColumnsDoNotConflict(t *testing.T) {
 					{[]string{tax, "select sum(sold) from shop where id in (1, 2)"}, sell, aborted},
 				} {
 					t.Log(write, i)
-					play(t, other, []step{{sql: "delete from shop"}, {sql: "insert into shop values (1, 1.0, 0)"}})
+					play(t, other, []step{{SQL: "delete from shop"}, {SQL: "insert into shop values (1, 1.0, 0)"}})
 					time.Sleep(time.Second) // until all nodes see it
-					play(t, s, []step{{sql: "begin"}})
+					play(t, s, []step{{SQL: "begin"}})
 					for _, sql := range c.reads {
-						play(t, s, []step{{sql: sql}})
+						play(t, s, []step{{SQL: sql}})
 					}
-					play(t, other, []step{{sql: c.change}})
-					play(t, s, []step{{sql: write}, {"commit", c.want}})
+					play(t, other, []step{{SQL: c.change}})
+					play(t, s, []step{{SQL: write}, {"commit", c.want}})
 				}
 			}
 			// The read timestamp moves to that of the row to write.
-			play(t, s, []step{{sql: "begin"}, {sql: tax}})
-			play(t, other, []step{{sql: sell}, {sql: "update sale set n = 0 where id = 1"}})
-			play(t, s, []step{{"update sale set n = n + 1 where id = 1 returning n", []string{"1"}}, {sql: "commit"}})
+			play(t, s, []step{{SQL: "begin"}, {SQL: tax}})
+			play(t, other, []step{{SQL: sell}, {SQL: "update sale set n = 0 where id = 1"}})
+			play(t, s, []step{{"update sale set n = n + 1 where id = 1 returning n", []string{"1"}}, {SQL: "commit"}})
 		}
 	})
 }
@@ -296,16 +297,16 @@ func TestUnusedColumnsDoNotConflict(t *testing.T) {
 func TestFirstRowDoesNotConflictWithAppends(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 0)
-		producer := w.engines[0].Session()
+		producer := w.Engines[0].Session()
 		defer producer.Close(t.Context())
-		play(t, producer, []step{{sql: "create table q (topic int, n int, primary key (topic, n))"}, {sql: "insert into q select 1, i from generate_series(1, 8) i"}})
-		for node, e := range w.engines {
+		play(t, producer, []step{{SQL: "create table q (topic int, n int, primary key (topic, n))"}, {SQL: "insert into q select 1, i from generate_series(1, 8) i"}})
+		for node, e := range w.Engines {
 			s := e.Session()
 			defer s.Close(t.Context())
 			for n, want := range map[int][]string{100 + node: nil, -node: {"!40001"}} {
 				time.Sleep(time.Second) // until all nodes see the earlier commits
-				play(t, s, []step{{sql: "begin"}, {sql: "delete from q where topic = 1 and n = (select min(n) from q where topic = 1)"}})
-				play(t, producer, []step{{sql: fmt.Sprintf("insert into q values (1, %d)", n)}})
+				play(t, s, []step{{SQL: "begin"}, {SQL: "delete from q where topic = 1 and n = (select min(n) from q where topic = 1)"}})
+				play(t, producer, []step{{SQL: fmt.Sprintf("insert into q values (1, %d)", n)}})
 				play(t, s, []step{{"commit", want}})
 			}
 		}
@@ -315,20 +316,20 @@ func TestFirstRowDoesNotConflictWithAppends(t *testing.T) {
 // A short range of an integer key, which the row cache answers once it is warm, has the rows of the transaction's snapshot.
 func TestShortRangesOfIntegerKeys(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 0).engines[0]
+		e := boot(t, 1, 0).Engines[0]
 		s, other := e.Session(), e.Session()
 		defer s.Close(t.Context())
 		defer other.Close(t.Context())
 		play(t, s, []step{
-			{sql: "create table r (v int, id bigint primary key)"},
-			{sql: "insert into r select 1, i from generate_series(-300, 300) i where i % 10 <> 0"},
-			{sql: "insert into r values (1, 9223372036854775807), (1, -9223372036854775808)"},
+			{SQL: "create table r (v int, id bigint primary key)"},
+			{SQL: "insert into r select 1, i from generate_series(-300, 300) i where i % 10 <> 0"},
+			{SQL: "insert into r values (1, 9223372036854775807), (1, -9223372036854775808)"},
 		})
 		sums := func(want map[string]string) {
 			t.Helper()
 			for where, sum := range want {
 				for range 20 { // each run caches a few more keys
-					play(t, s, []step{{sql: "select sum(v), min(id), max(id) from r where " + where, want: []string{sum}}})
+					play(t, s, []step{{SQL: "select sum(v), min(id), max(id) from r where " + where, Want: []string{sum}}})
 				}
 			}
 		}
@@ -341,13 +342,13 @@ func TestShortRangesOfIntegerKeys(t *testing.T) {
 			"id >= -9223372036854775808 and id <= -9223372036854775800": "1|-9223372036854775808|-9223372036854775808",
 			"id >= -9223372036854775808 and id <= 9223372036854775807":  "542|-9223372036854775808|9223372036854775807",
 		})
-		play(t, s, []step{{sql: "begin isolation level repeatable read"}})
+		play(t, s, []step{{SQL: "begin isolation level repeatable read"}})
 		sums(map[string]string{"id between 1 and 12": "11|1|12"})
-		play(t, other, []step{{sql: "insert into r values (100, 10)"}, {sql: "delete from r where id = 1"}})
+		play(t, other, []step{{SQL: "insert into r values (100, 10)"}, {SQL: "delete from r where id = 1"}})
 		sums(map[string]string{"id between 1 and 12": "11|1|12"})
-		play(t, s, []step{{sql: "commit"}, {sql: "begin"}, {sql: "delete from r where id = 12"}, {sql: "insert into r values (1000, 1)"}})
+		play(t, s, []step{{SQL: "commit"}, {SQL: "begin"}, {SQL: "delete from r where id = 12"}, {SQL: "insert into r values (1000, 1)"}})
 		sums(map[string]string{"id between 1 and 12": "1109|1|11"})
-		play(t, other, []step{{sql: "update r set v = 2 where id = 5"}})
+		play(t, other, []step{{SQL: "update r set v = 2 where id = 5"}})
 		_, err := s.Run(t.Context(), "commit")
 		require.Equal(t, sqlstate.SerializationFailure, sqlstate.Of(err))
 	})
@@ -356,15 +357,15 @@ func TestShortRangesOfIntegerKeys(t *testing.T) {
 // The entries of a unique index also have one integer as their key, but are no rows.
 func TestShortRangeOfUniqueIndex(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 0).engines[0].Session()
+		s := boot(t, 1, 0).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
-			{sql: "create table u (id int primary key, n int unique)"},
-			{sql: "insert into u select i, i + 100000 from generate_series(1, 10000) i"},
-			{sql: "analyze"},
+			{SQL: "create table u (id int primary key, n int unique)"},
+			{SQL: "insert into u select i, i + 100000 from generate_series(1, 10000) i"},
+			{SQL: "analyze"},
 		})
 		for range 5 {
-			play(t, s, []step{{sql: "select id from u where n between 100005 and 100006 order by id", want: []string{"5", "6"}}})
+			play(t, s, []step{{SQL: "select id from u where n between 100005 and 100006 order by id", Want: []string{"5", "6"}}})
 		}
 	})
 }
@@ -372,13 +373,13 @@ func TestShortRangeOfUniqueIndex(t *testing.T) {
 // A prepared statement that has run often still follows the settings that its plan depends on.
 func TestPreparedFollowsSettings(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 0).engines[0].Session()
+		s := boot(t, 1, 0).Engines[0].Session()
 		defer s.Close(t.Context())
-		play(t, s, []step{{sql: "create table d (id int primary key, day date)"}, {sql: "insert into d values (1, '2020-03-04')"}})
+		play(t, s, []step{{SQL: "create table d (id int primary key, day date)"}, {SQL: "insert into d values (1, '2020-03-04')"}})
 		p, err := s.Prepare(t.Context(), "select day::text from d where id = 1", nil)
 		require.NoError(t, err)
 		for _, c := range [][2]string{{"reset all", "2020-03-04"}, {"set datestyle = german", "04.03.2020"}, {"reset datestyle", "2020-03-04"}} {
-			play(t, s, []step{{sql: c[0]}})
+			play(t, s, []step{{SQL: c[0]}})
 			for range 4 {
 				r, err := s.RunPrepared(t.Context(), p, nil)
 				require.NoError(t, err)
@@ -391,7 +392,7 @@ func TestPreparedFollowsSettings(t *testing.T) {
 // Drivers prepare every statement.
 func TestPreparedExplainAnalyze(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 0).engines[0].Session()
+		s := boot(t, 1, 0).Engines[0].Session()
 		defer s.Close(t.Context())
 		run(t, s, "create table d (id int primary key)")
 		for _, sql := range []string{"explain analyze insert into d values (1)", "explain analyze select * from d where id = 1", "explain (verify) select * from d"} {
@@ -407,7 +408,7 @@ func TestPreparedExplainAnalyze(t *testing.T) {
 // A prepared statement keeps its entry of the plan cache. When that is dropped, it plans once and keeps the new one.
 func TestPreparedOutlivesItsPlans(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // not in parallel: the counter is that of the process
-		s := boot(t, 1, 0).engines[0].Session()
+		s := boot(t, 1, 0).Engines[0].Session()
 		defer s.Close(t.Context())
 		run(t, s, "create table d as select 0 as n")
 		p, err := s.Prepare(t.Context(), "select n from d", nil)

@@ -33,7 +33,7 @@ func enumerate(text string, n int, separator string) string {
 func TestTimeoutStopsTheWork(t *testing.T) {
 	t.Parallel()
 	const endless = "crypt(b, '$2a$31$' || repeat('a', 22))"
-	s := boot(t, 3, 4).engines[0].Session()
+	s := boot(t, 3, 4).Engines[0].Session()
 	play(t, s, []step{
 		{"create table t (a int primary key, b text)", nil},
 		{"insert into t select g, 'x' from generate_series(1, 20) g", nil},
@@ -85,7 +85,7 @@ func TestLongStatements(t *testing.T) {
 	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		many, tooDeep, tooLarge := strings.Repeat, []string{"!54001"}, []string{"!54000"}
-		play(t, boot(t, 1, 1).engines[0].Session(), []step{
+		play(t, boot(t, 1, 1).Engines[0].Session(), []step{
 			{"create table t (a int primary key)", nil},
 			{"insert into t values (1), (2)", nil},
 			{"select from " + enumerate("t t#", 1001, ", "), tooDeep},
@@ -113,7 +113,7 @@ func TestLongStatements(t *testing.T) {
 func TestInliningIsLimited(t *testing.T) {
 	slowtest.MarkLong(t)
 	virtualtime.Test(t, func(t *testing.T) {
-		play(t, boot(t, 1, 1).engines[0].Session(), []step{
+		play(t, boot(t, 1, 1).Engines[0].Session(), []step{
 			{"create table t (a int primary key)", nil},
 			{"insert into t values (1), (2)", nil},
 			{"create function f0(a int = 0) returns int language sql immutable as 'select a + 1'", nil},

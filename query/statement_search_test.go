@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -27,7 +28,7 @@ func TestJoinsSearchInBatches(t *testing.T) {
 						return run(ctx, rows, arg)
 					}
 				})
-				s := w.engines[0].Session()
+				s := w.Engines[0].Session()
 				defer s.Close(t.Context())
 				play(t, s, []step{
 					{"create table t (id int primary key, at int, name text, tags int[])" + sharding, nil},
@@ -35,7 +36,7 @@ func TestJoinsSearchInBatches(t *testing.T) {
 					{"create index t_at on t (at)", nil}, {"create index t_name on t (lower(name))", nil}, {"create index t_tags on t using gin (tags)", nil},
 					{"create index t_last on t (name) where id % 5000 = 4000", nil}, {"analyze t", nil},
 				})
-				w.engines[0].Statistics(t.Context(), "t")
+				w.Engines[0].Statistics(t.Context(), "t")
 				check := func(maxFragments int64) {
 					for on, want := range map[string]string{
 						"t.at between g * 100 and g * 100 + 1":                    "32|32",
@@ -51,14 +52,14 @@ func TestJoinsSearchInBatches(t *testing.T) {
 						"t.at = 0 and g = 1 or g > 1 and t.id = 10 / (g - 1) + 1": "16|16",
 					} {
 						sql := "select count(*), count(t.name) from generate_series(1, 16) g left join t on " + on
-						require.Contains(t, said(t, s, "explain "+sql), "lookup left join", on)
+						require.Contains(t, sqltest.FirstColumn(t, s, "explain "+sql), "lookup left join", on)
 						fragments.Store(0)
 						play(t, s, []step{{sql, []string{want}}})
 						require.LessOrEqual(t, fragments.Load(), maxFragments, on)
 					}
 				}
 				check(14) // fewer than the outer rows, although a bucket may need a second request that has the fragment
-				w.splitAnywhere(t, rand.New(rand.NewPCG(1, 2)), 6)
+				w.SplitAnywhere(t, rand.New(rand.NewPCG(1, 2)), 6)
 				check(24)
 			})
 		})

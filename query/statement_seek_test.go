@@ -42,7 +42,7 @@ func TestFirstRowsOfGroupsAreSought(t *testing.T) {
 	const latest = "1|10000 2|9996 3|9997 4|9998 5|9999"
 	for _, sharding := range []string{"", " shard by range"} {
 		synctest.Test(t, func(t *testing.T) { // not in parallel: the counters are those of the process
-			s := boot(t, 1, 4).engines[0].Session()
+			s := boot(t, 1, 4).Engines[0].Session()
 			defer s.Close(t.Context())
 			createEvents(t, s, sharding)
 			for _, c := range [][2]string{
@@ -81,7 +81,7 @@ func TestFirstRowsOfGroupsAreSought(t *testing.T) {
 // A skip scan returns each group once, also if the order has only some of its columns.
 func TestSkipScanAgreesWithWholeResult(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 4).engines[0].Session()
+		s := boot(t, 1, 4).Engines[0].Session()
 		defer s.Close(t.Context())
 		run(t, s, "create table cube (a int, b int, id int primary key)")
 		run(t, s, "insert into cube select nullif(g % 3, 2), nullif(g % 4, 3), g from generate_series(1, 9000) g")
@@ -107,7 +107,7 @@ func TestSkipScanAgreesWithWholeResult(t *testing.T) {
 // Chunks look up a small table instead of scanning it again and again. The plan for all rows does not run, and EXPLAIN says so.
 func TestChunksLookUpSmallTable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // not in parallel: the counters are those of the process
-		s := boot(t, 1, 4).engines[0].Session()
+		s := boot(t, 1, 4).Engines[0].Session()
 		defer s.Close(t.Context())
 		createForum(t, s, 20_000, " shard by range")
 		run(t, s, "analyze")
@@ -127,7 +127,7 @@ func TestChunksLookUpSmallTable(t *testing.T) {
 
 // The work of planning does not double with each level of nesting.
 func TestPlanningOfNestedQueriesIsNotExponential(t *testing.T) {
-	s := boot(t, 1, 4).engines[0].Session() // not in parallel: it counts the allocations of the process
+	s := boot(t, 1, 4).Engines[0].Session() // not in parallel: it counts the allocations of the process
 	defer s.Close(t.Context())
 	createEvents(t, s, "")
 	for _, level := range []string{
@@ -148,7 +148,7 @@ func TestPlanningOfNestedQueriesIsNotExponential(t *testing.T) {
 // A page of a partial index needs no row for a column whose value its predicate gives.
 func TestPageOfPartialIndexNeedsNoRows(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 4).engines[0].Session()
+		s := boot(t, 1, 4).Engines[0].Session()
 		defer s.Close(t.Context())
 		run(t, s, "create table tasks (id int primary key, at int, state varchar(9), done bool, gone date, price numeric)")
 		run(t, s, "insert into tasks select g, -g, 'new', false, null, 1.0 from generate_series(1, 2000) g")
@@ -173,7 +173,7 @@ func TestPageOfPartialIndexNeedsNoRows(t *testing.T) {
 // A subquery that refers to two outer queries does not pair all rows of its table with those of the one between.
 func TestNestedExistsIsNoCrossJoin(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 4).engines[0].Session()
+		s := boot(t, 1, 4).Engines[0].Session()
 		defer s.Close(t.Context())
 		createEvents(t, s, "")
 		for inner, want := range map[string]string{"b.id = a.id + t.id + 9994": "3", "b.at = a.at + t.id + 9996": "0", "b.id = t.id * 3000": "3"} {

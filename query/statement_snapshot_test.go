@@ -25,7 +25,7 @@ func TestSumIsConstantDuringTransfers(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const accounts, each = 20, 100
 		w := boot(t, 3, 4)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		play(t, s, []step{{"create table accounts (id int primary key, balance int not null)", nil}})
 		rows := make([]string, accounts)
 		for i := range rows {
@@ -39,11 +39,11 @@ func TestSumIsConstantDuringTransfers(t *testing.T) {
 		defer cancel()
 		var work sync.WaitGroup
 		var moved atomic.Int64
-		for i, e := range w.engines {
+		for i, e := range w.Engines {
 			work.Go(func() { transfers(ctx, t, e.Session(), rand.New(rand.NewPCG(seed, uint64(i))), accounts, &moved) })
 		}
 		for i := 0; i < slowtest.Rounds(20, 60) || moved.Load() < int64(slowtest.Rounds(10, 30)); i++ {
-			r, err := w.engines[i%3].Session().Run(t.Context(), "select sum(balance), count(*), min(balance) is not null from accounts")
+			r, err := w.Engines[i%3].Session().Run(t.Context(), "select sum(balance), count(*), min(balance) is not null from accounts")
 			require.NoError(t, err)
 			require.EqualValues(t, accounts*each, r.Rows[0][0].Int())
 			require.EqualValues(t, accounts, r.Rows[0][1].Int())
@@ -74,9 +74,9 @@ func TestConcurrentUpserts(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const each = 25
 		w := boot(t, 3, 3)
-		play(t, w.engines[0].Session(), []step{{"create table hits (page text primary key, n int not null)", nil}})
+		play(t, w.Engines[0].Session(), []step{{"create table hits (page text primary key, n int not null)", nil}})
 		var work sync.WaitGroup
-		for i, e := range w.engines {
+		for i, e := range w.Engines {
 			work.Go(func() {
 				s := e.Session()
 				for j := range each {
@@ -93,6 +93,6 @@ func TestConcurrentUpserts(t *testing.T) {
 			})
 		}
 		work.Wait()
-		play(t, w.engines[1].Session(), []step{{"select sum(n), count(*) from hits", []string{fmt.Sprintf("%d|5", 2*3*each)}}})
+		play(t, w.Engines[1].Session(), []step{{"select sum(n), count(*) from hits", []string{fmt.Sprintf("%d|5", 2*3*each)}}})
 	})
 }

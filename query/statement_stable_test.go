@@ -18,7 +18,7 @@ import (
 func TestStableCallIsSearchKey(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 4)
-		first := w.engines[0].Session()
+		first := w.Engines[0].Session()
 		defer first.Close(t.Context())
 		play(t, first, []step{
 			{"create table t (id int primary key, team int, code int unique, at int, n int, tags int[])", nil},
@@ -32,7 +32,7 @@ func TestStableCallIsSearchKey(t *testing.T) {
 			{"create view mine as select * from t where team = me()", nil},
 		})
 		const scans = "select sum(seq_scan) from pg_stat_user_tables"
-		for i, e := range w.engines {
+		for i, e := range w.Engines {
 			s := e.Session()
 			defer s.Close(t.Context())
 			for j, c := range []struct{ sql, want string }{
@@ -56,7 +56,7 @@ func TestStableCallIsSearchKey(t *testing.T) {
 				{"update t set n = me() where id = me() returning n + me()", "16"},
 				{"delete from t where team = me() and n < 0 returning 1", ""},
 			} {
-				if !slowtest.IsSampled(harness.Seed(), len(w.engines), i, j) {
+				if !slowtest.IsSampled(harness.Seed(), len(w.Engines), i, j) {
 					continue
 				}
 				scanned := run(t, s, scans).Rows
@@ -79,13 +79,13 @@ func TestStableCallIsSearchKey(t *testing.T) {
 func TestCheckCallsFunctionThatIsNotImmutable(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = 3 })
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create function ok(n int) returns bool language plpgsql as 'begin return n > 0; end'", nil},
 			{"create table t (n int check (ok(n)))", []string{"!0A000"}}, {"create domain d as int check (ok(value))", []string{"!0A000"}},
 		})
-		w.raiseFormat(t, meta.FormatMutableChecks)
+		w.RaiseFormat(t, meta.FormatMutableChecks)
 		play(t, s, []step{
 			{"create table t (n int check (ok(n)))", nil}, {"insert into t values (0)", []string{"!23514"}},
 			{"create function rare(n int) returns bool language plpgsql as 'begin return not exists (select from t); end'", nil},
@@ -94,11 +94,4 @@ func TestCheckCallsFunctionThatIsNotImmutable(t *testing.T) {
 			{"alter table t add check (n < most())", []string{"!0A000"}},
 		})
 	})
-}
-
-// raiseFormat raises the format of the cluster, and waits until the first node knows it.
-func (w *testCluster) raiseFormat(t *testing.T, format uint64) {
-	require.NoError(t, w.Node(1).Raise(t.Context(), format))
-	_, err := w.Node(1).Await(t.Context(), func(s *meta.State) bool { return s.Format == format })
-	require.NoError(t, err)
 }

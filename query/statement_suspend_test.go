@@ -71,7 +71,7 @@ func TestCursorAgreesWithQuery(t *testing.T) {
 	for _, nodes := range []int{3, 1}[:slowtest.Rounds(1, 2)] {
 		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
-				e := boot(t, nodes, 4).engines[0]
+				e := boot(t, nodes, 4).Engines[0]
 				s := e.Session()
 				defer s.Close(t.Context())
 				createItems(t, s, 3000)
@@ -129,7 +129,7 @@ func TestCursorReadsInProportion(t *testing.T) {
 }
 
 func testCursorReadsInProportion(t *testing.T) {
-	s := boot(t, 1, 4).engines[0].Session()
+	s := boot(t, 1, 4).Engines[0].Session()
 	defer s.Close(t.Context())
 	createItems(t, s, 40_000)
 	run(t, s, "analyze")
@@ -163,7 +163,7 @@ func testCursorReadsInProportion(t *testing.T) {
 func TestCursorAcrossSplits(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 2)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		run(t, s, "create table t (k int primary key, v int) shard by range")
 		run(t, s, "insert into t select g, g % 300 from generate_series(1, 25000) g")
@@ -172,7 +172,7 @@ func TestCursorAcrossSplits(t *testing.T) {
 		for i, sql := range []string{"select k from t order by k", "select k from t order by k desc", "select k, name from t join names on id = v order by k"} {
 			want := rows(run(t, s, sql))
 			play(t, s, []step{{"begin", nil}, {"declare c cursor for " + sql, nil}, {"fetch 70 c", want[:70]}})
-			schema, _ := w.engines[0].CachedSchemas()
+			schema, _ := w.Engines[0].CachedSchemas()
 			for _, k := range []int{200 + i, 24800 - i} {
 				_, err := w.Node(1).Split(t.Context(), schema.Table("t").RowKey([]value.Value{value.NewInt(value.Int4, int64(k)), {}}))
 				require.NoError(t, err)
@@ -189,7 +189,7 @@ func TestCursorAcrossSplits(t *testing.T) {
 func TestCursorCompletesWithoutMemory(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
-		e, err := query.New(w.Node(1), w.clients[0], query.Options{MemoryBytes: 1 << 20, TempDir: t.TempDir()})
+		e, err := query.New(w.Node(1), w.Clients[0], query.Options{MemoryBytes: 1 << 20, TempDir: t.TempDir()})
 		require.NoError(t, err)
 		s := e.Session()
 		defer s.Close(t.Context())
@@ -206,7 +206,7 @@ func TestCursorCompletesWithoutMemory(t *testing.T) {
 // Functions run, and errors occur, at the FETCH that reaches their row. The answers are PostgreSQL's.
 func TestCursorComputesRowWhenFetched(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 4).engines[0].Session()
+		s := boot(t, 1, 4).Engines[0].Session()
 		defer s.Close(t.Context())
 		createItems(t, s, 1000)
 		play(t, s, []step{
@@ -242,7 +242,7 @@ func TestCursorComputesRowWhenFetched(t *testing.T) {
 func TestCursorKeepsSnapshot(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 4)
-		s, other := w.engines[0].Session(), w.engines[1].Session()
+		s, other := w.Engines[0].Session(), w.Engines[1].Session()
 		defer s.Close(t.Context())
 		createItems(t, s, 2000)
 		play(t, s, []step{{"begin isolation level read committed", nil}, {"declare c cursor for select note from items order by k", nil}, {"fetch c", []string{"n1"}}})
@@ -285,7 +285,7 @@ func TestCursorReadsAhead(t *testing.T) {
 // A function that makes a cursor read ahead does not lend its privileges to the functions of that cursor.
 func TestReadAheadKeepsRole(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 2).engines[0].Session()
+		s := boot(t, 1, 2).Engines[0].Session()
 		defer s.Close(t.Context())
 		createItems(t, s, 1000)
 		play(t, s, []step{
@@ -301,7 +301,7 @@ func TestReadAheadKeepsRole(t *testing.T) {
 // Each FETCH has its own context and statement_timeout. A session that ends frees its suspended queries.
 func TestFetchIsCanceledByItself(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 2).engines[0]
+		e := boot(t, 1, 2).Engines[0]
 		s := e.Session()
 		createItems(t, s, 1000)
 		play(t, s, []step{{"begin", nil}, {"set statement_timeout = '5s'", nil}, {"declare d cursor for select k from items order by k", nil}})
@@ -325,7 +325,7 @@ func TestFetchIsCanceledByItself(t *testing.T) {
 // Parse in a transaction block sees a table that another session has created since BEGIN, if the statement itself would.
 func TestPrepareSeesNewTable(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 2).engines[0]
+		e := boot(t, 1, 2).Engines[0]
 		s, other := e.Session(), e.Session()
 		defer s.Close(t.Context())
 		for i, before := range [][]string{{"begin isolation level read committed", "select count(*) from pg_class"}, {"begin"}} {
@@ -344,7 +344,7 @@ func TestPrepareSeesNewTable(t *testing.T) {
 func TestCursorOutlastsRoleStatement(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 1)
-		s, other := w.engines[0].Session(), w.engines[0].Session()
+		s, other := w.Engines[0].Session(), w.Engines[0].Session()
 		defer s.Close(t.Context())
 		defer other.Close(t.Context())
 		run(t, s, "create table t (id int primary key, n int)")

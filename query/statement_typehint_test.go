@@ -12,7 +12,7 @@ import (
 // The hint for an unknown type names created types too, and does not take a type of PostgreSQL for a misspelling.
 func TestHintsForTypes(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		_, err := s.Run(t.Context(), "create type colour as enum ()")
 		require.NoError(t, err)

@@ -13,7 +13,7 @@ import (
 func TestTypesBeforeUpgrade(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWith(t, 2, 2, func(o *cluster.Options) { o.Format = 3 })
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		const types = "select atttypid::regtype::text from pg_attribute where attnum > 0 and attrelid = "
 		play(t, s, []step{
@@ -33,7 +33,7 @@ func TestTypesBeforeUpgrade(t *testing.T) {
 			{"alter table retyped alter word type bpchar", nil},
 			{"select octet_length(word) from retyped where word = 'a '", []string{"2"}},
 		})
-		w.raiseFormat(t, meta.FormatWholeTypes)
+		w.RaiseFormat(t, meta.FormatWholeTypes)
 		play(t, s, []step{
 			{"insert into old values (4, 'é', 'a')", []string{"!23505"}},
 			{"select id from old where octet_length(coalesce(c, 'x')) = 3 order by id", []string{"1", "2"}},

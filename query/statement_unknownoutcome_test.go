@@ -29,7 +29,7 @@ func TestOnlyCommitHasUnknownOutcome(t *testing.T) {
 			const delay = 10 * time.Millisecond
 			w := bootWith(t, 3, 1, func(o *cluster.Options) { o.DeadAfter = time.Hour })
 			ids := []consensus.NodeID{w.Node(1).ID(), w.Node(2).ID(), w.Node(3).ID()}
-			play(t, w.sessions(t)[2], []step{{"create table t (id int primary key)", nil}, {"create sequence s", nil}})
+			play(t, w.Sessions(t)[2], []step{{"create table t (id int primary key)", nil}, {"create sequence s", nil}})
 			for _, other := range ids[:2] {
 				w.Network().SetLink(other, ids[2], transport.Link{Delay: delay})
 				w.Network().SetLink(ids[2], other, transport.Link{Delay: delay})
@@ -37,7 +37,7 @@ func TestOnlyCommitHasUnknownOutcome(t *testing.T) {
 			run := func(sql string, limit time.Duration) error {
 				ctx, cancel := context.WithTimeout(t.Context(), limit)
 				defer cancel()
-				s := w.engines[2].Session()
+				s := w.Engines[2].Session()
 				defer s.Close(ctx)
 				return s.RunAll(ctx, sql, func(r *query.Result) error { return copyNumbers(ctx, r.Copy, 12_000) })
 			}

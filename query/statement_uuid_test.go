@@ -19,7 +19,7 @@ import (
 func TestUUIDs(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 4)
-		s := w.engines[1].Session()
+		s := w.Engines[1].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table users (id uuid primary key default gen_random_uuid(), n int, boss uuid)", nil},
@@ -44,7 +44,7 @@ func TestUUIDs(t *testing.T) {
 		require.True(t, errors.As(err, &known), "%v", err)
 		require.Equal(t, "Key (id)=(a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11) already exists.", known.Detail)
 
-		db := w.engines[0].DB()
+		db := w.Engines[0].DB()
 		defer db.Close()
 		var id string
 		require.NoError(t, db.QueryRowContext(t.Context(), "select id from users where id = $1", "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11").Scan(&id))
@@ -62,7 +62,7 @@ func TestUUIDs(t *testing.T) {
 func TestUUIDsBeforeUpgrade(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWith(t, 2, 4, func(o *cluster.Options) { o.Format = meta.FirstFormat })
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		const id = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
 		play(t, s, []step{{"create table t (i int primary key, name text)", nil}, {"insert into t values (1, '" + id + "'), (2, 'x')", nil}})

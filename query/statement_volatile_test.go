@@ -8,12 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
 // Volatile functions have a value for each row in defaults, prepared statements, cached plans, ON CONFLICT and COPY.
 func TestVolatileFunctions(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 2).engines[0].Session()
+		s := boot(t, 1, 2).Engines[0].Session()
 		defer s.Close(t.Context())
 		several := "select count(*), count(distinct r) from t"
 		play(t, s, []step{
@@ -44,7 +45,7 @@ func TestVolatileFunctions(t *testing.T) {
 // A volatile default of a new column has a value for each old row.
 func TestVolatileDefaultOfNewColumn(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 2).engines[0].Session()
+		s := boot(t, 1, 2).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table t (i int primary key)", nil}, {"alter table t add r float8 not null default random()", nil},
@@ -59,7 +60,7 @@ func TestVolatileDefaultOfNewColumn(t *testing.T) {
 // Subqueries of a select list and outer joins leave the rows, and so the calls of functions, in the order of the outer query.
 func TestOuterJoinKeepsOrder(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 2).engines[0].Session()
+		s := boot(t, 1, 2).Engines[0].Session()
 		defer s.Close(t.Context())
 		// Odd keys have no row, 100 has rows for several batches, and the other even keys have three.
 		play(t, s, []step{
@@ -99,8 +100,8 @@ func TestOuterJoinKeepsOrder(t *testing.T) {
 // A result that differs from the reference evaluator's is not called verified, even if an inner LIMIT could explain the difference.
 func TestInnerLimitIsNotCalledVerified(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 0).sessions(t)[0]
-		runEach(t, s, "create table t (id int primary key, n int)", "create index on t (n)", "insert into t select i, -i from generate_series(1, 3000) i", "analyze t")
+		s := boot(t, 1, 0).Sessions(t)[0]
+		sqltest.RunEach(t, s, "create table t (id int primary key, n int)", "create index on t (n)", "insert into t select i, -i from generate_series(1, 3000) i", "analyze t")
 		for column, want := range map[string]string{"count(*)": "^verified", "sum(id)": "^not verified"} {
 			rows := run(t, s, "explain (verify) select "+column+" from (select id from t where n between -20 and -10 limit 3) s").Rows
 			require.Regexp(t, want, rows[len(rows)-1][0].Text())

@@ -17,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/corpus"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/tpch"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -98,18 +99,18 @@ func (p portion) text() string {
 // insertAll creates tables, fills them from several sessions on each node, and analyzes them.
 func (w *testCluster) insertAll(t testing.TB, tables []string, rows iter.Seq2[string, []string]) {
 	t.Helper()
-	s := w.engines[0].Session()
+	s := w.Engines[0].Session()
 	for _, sql := range tables {
 		_, err := s.Run(t.Context(), sql)
 		require.NoError(t, err, sql)
 	}
 	const each, sessions = 100, 4
 	work := make(chan portion)
-	errs := make([]error, sessions*len(w.engines))
+	errs := make([]error, sessions*len(w.Engines))
 	var all sync.WaitGroup
 	for i := range errs {
 		all.Go(func() {
-			s := w.engines[i%len(w.engines)].Session()
+			s := w.Engines[i%len(w.Engines)].Session()
 			for p := range work {
 				if errs[i] == nil {
 					errs[i] = p.insert(t.Context(), s)
@@ -133,10 +134,10 @@ func (w *testCluster) insertAll(t testing.TB, tables []string, rows iter.Seq2[st
 func TestTPCH(t *testing.T) {
 	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 3, 3, defaultMemTable)
+		w := boot(t, 3, 3, sqltest.DefaultMemTable)
 		w.insertAll(t, tpch.Tables, tpch.Rows(smallTPCH, seedTPCH))
 		for i, sql := range corpus.Queries(t, "testdata/tpch.sql") {
-			r, err := w.engines[i%3].Session().Run(t.Context(), sql)
+			r, err := w.Engines[i%3].Session().Run(t.Context(), sql)
 			require.NoError(t, err, sql)
 			rows := corpus.FormatCopy(r.Rows)
 			require.Equal(t, sumsTPCH[smallTPCH][i], sumOf(rows), "%d has another answer than that of PostgreSQL: %q", i+1, rows)

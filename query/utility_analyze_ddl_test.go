@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -19,7 +20,7 @@ import (
 func (w *testCluster) storedStatistics(t *testing.T) map[uint32]*catalog.Statistics {
 	t.Helper()
 	var all *catalog.AllStatistics
-	require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) (err error) {
+	require.NoError(t, w.Clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) (err error) {
 		all, err = catalog.LoadStatistics(t.Context(), tx, nil)
 		return err
 	}))
@@ -36,7 +37,7 @@ func TestAnalyzeDoesNotAbortDDL(t *testing.T) {
 			}
 			virtualtime.Run(t, fmt.Sprintf("format=%d/%s", format, level), func(t *testing.T) {
 				w := bootWith(t, 1, 0, func(o *cluster.Options) { o.Format = format })
-				s, other := streamingSession(t, w.engines[0]), streamingSession(t, w.engines[0])
+				s, other := streamingSession(t, w.Engines[0]), streamingSession(t, w.Engines[0])
 				for _, c := range []struct {
 					statements []string
 					analyzed   int // tables with statistics afterwards
@@ -46,7 +47,7 @@ func TestAnalyzeDoesNotAbortDDL(t *testing.T) {
 					{[]string{"drop table a"}, 1},
 					{[]string{"truncate a", "insert into a select g, g from generate_series(1, 3000) g"}, 1},
 				} {
-					runEach(t, s, "create table a (k int primary key, v int)", "create table b (k int primary key)", "insert into a values (1, 1)",
+					sqltest.RunEach(t, s, "create table a (k int primary key, v int)", "create table b (k int primary key)", "insert into a values (1, 1)",
 						"analyze", "begin isolation level "+level, "table b")
 					for _, sql := range append(c.statements, "commit") {
 						run(t, other, "analyze")
@@ -62,12 +63,12 @@ func TestAnalyzeDoesNotAbortDDL(t *testing.T) {
 
 func TestRewritesOfAnalyzedTablesDoNotConflict(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 0).engines[0]
+		e := boot(t, 1, 0).Engines[0]
 		s, other := streamingSession(t, e), streamingSession(t, e)
-		runEach(t, s, "create table a as select 1 v", "create table b as select 1 v", "analyze")
-		runEach(t, s, "begin isolation level serializable", "alter table a alter v type text")
-		runEach(t, other, "begin isolation level serializable", "alter table b alter v type text", "commit")
-		runEach(t, s, "commit", "table a")
+		sqltest.RunEach(t, s, "create table a as select 1 v", "create table b as select 1 v", "analyze")
+		sqltest.RunEach(t, s, "begin isolation level serializable", "alter table a alter v type text")
+		sqltest.RunEach(t, other, "begin isolation level serializable", "alter table b alter v type text", "commit")
+		sqltest.RunEach(t, s, "commit", "table a")
 		for _, name := range []string{"a", "b"} {
 			require.Eventually(t, func() bool { return e.Statistics(t.Context(), name) != nil }, time.Minute, time.Second, "they go with the rows")
 		}

@@ -9,7 +9,7 @@ import (
 // WHERE CURRENT OF finds its row by the primary key, so it is refused if another row may have that key.
 func TestCurrentOfChangesNoOtherRow(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 0).engines[0].Session()
+		s := boot(t, 1, 0).Engines[0].Session()
 		play(t, s, []step{{"create table t (id int primary key, v text)", nil}, {"insert into t values (1, 'old')", nil}})
 		for _, free := range []string{"update t set id = 2", "delete from t", "update t set id = 2 where current of c"} {
 			play(t, s, []step{

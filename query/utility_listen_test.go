@@ -16,11 +16,11 @@ import (
 func TestNoNotificationIsLost(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 1)
-		for _, e := range w.engines {
+		for _, e := range w.Engines {
 			e.KeepNotifications(2 * time.Second)
 		}
 		var ended atomic.Bool
-		to, err := w.engines[2].Connect(t.Context(), query.Client{}, nil, func() { ended.Store(true) })
+		to, err := w.Engines[2].Connect(t.Context(), query.Client{}, nil, func() { ended.Store(true) })
 		require.NoError(t, err)
 		defer to.Close(t.Context())
 		arrived := make(chan struct{}, 100)
@@ -42,7 +42,7 @@ func TestNoNotificationIsLost(t *testing.T) {
 			got = nil
 		}
 
-		from := w.engines[0].Session()
+		from := w.Engines[0].Session()
 		defer from.Close(t.Context())
 		play(t, from, []step{{"create table t (i int primary key)", nil}, {"notify c, 'before'", nil}})
 		play(t, to, []step{{"listen c", nil}, {"listen d", nil}})
@@ -68,7 +68,7 @@ func TestNoNotificationIsLost(t *testing.T) {
 // The LISTEN and UNLISTEN of a transaction apply to its own notifications.
 func TestListenPrecedesOwnNotifications(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		s.OnNotification(func() {})
 		play(t, s, []step{{"listen a", nil}})

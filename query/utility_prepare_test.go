@@ -8,13 +8,14 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // Statements have names in their session, whether SQL or the protocol has prepared them.
 func TestNamedStatements(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
-		s, other := w.engines[0].Session(), w.engines[0].Session()
+		s, other := w.Engines[0].Session(), w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table n (id int primary key, v text)", nil},
@@ -42,7 +43,7 @@ func TestNamedStatements(t *testing.T) {
 // columns have changed, and must not execute itself.
 func TestNamesOfPrepared(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 2).engines[0].Session()
+		s := boot(t, 1, 2).Engines[0].Session()
 		defer s.Close(t.Context())
 		keep := func(name, sql string) *query.Prepared {
 			t.Helper()
@@ -84,7 +85,7 @@ func TestNamesOfPrepared(t *testing.T) {
 // The statements of a text share a transaction, even if all plans are cached.
 func TestCachedScriptsShareTransaction(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		for range 3 {
 			for _, sql := range []string{"select set_config('a.b', 'x', true); select current_setting('a.b')", "declare c cursor for select 'x'; fetch c"} {
@@ -104,7 +105,7 @@ func TestCachedScriptsShareTransaction(t *testing.T) {
 func TestCursors(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		many := "select i from generate_series(1, 1500) i order by 1"
 		play(t, s, []step{
@@ -140,7 +141,7 @@ func TestCursors(t *testing.T) {
 // A cursor without NO SCROLL moves in both directions, and stops before its first row and after its last.
 func TestScrollCursors(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"begin", nil}, {"declare a scroll cursor for select generate_series(1, 2500)", nil}, {"fetch prior a", []string{}},
@@ -156,7 +157,7 @@ func TestScrollCursors(t *testing.T) {
 // A block that has written can become read-only, until its savepoint ends.
 func TestSetTransactionAfterQuery(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table t (a int)", nil}, {"commit and chain", []string{"!25P01"}}, {"begin deferrable", nil}, {"insert into t values (1)", nil},
@@ -184,4 +185,64 @@ func count(t *testing.T, r *query.Result) (n int) {
 		}
 	}
 	return n
+}
+
+// Prepare returns the types of parameters and columns without running the statement. If they change,
+// the statement fails.
+func TestPrepare(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 2).Engines[0].Session()
+		play(t, s, []step{{"create table t (a int primary key, b text, c numeric)", nil}, {"insert into t values (1, 'x', 1.5)", nil}})
+		for _, c := range []struct {
+			sql      string
+			declared []value.Kind
+			params   []value.Kind
+			columns  []string
+		}{
+			{"select a, b || $2 from t where a = $1", nil, []value.Kind{value.Int4, value.Text}, []string{"a integer", "?column? text"}},
+			{"select $1", nil, []value.Kind{value.Text}, []string{"?column? text"}},
+			{"select $1", []value.Kind{value.Int8}, []value.Kind{value.Int8}, []string{"?column? bigint"}},
+			{"select 1 where $1", []value.Kind{value.Null, value.Date}, []value.Kind{value.Bool, value.Date}, []string{"?column? integer"}},
+			{"insert into t values ($1, $2, $3) returning c", nil, []value.Kind{value.Int4, value.Text, value.Numeric}, []string{"c numeric"}},
+			{"update t set c = $1", nil, []value.Kind{value.Numeric}, nil},
+			{"explain select a from t where b = $1", nil, []value.Kind{value.Text}, []string{"QUERY PLAN text"}},
+			{"show TimeZone", nil, nil, []string{"TimeZone text"}}, {"begin", nil, nil, nil}, {"create table u (a int) shard by hash (a)", nil, nil, nil}, {";", nil, nil, nil},
+		} {
+			for range 2 { // the second time it may be in the plan cache
+				p, err := s.Prepare(t.Context(), c.sql, c.declared)
+				require.NoError(t, err, c.sql)
+				var params []value.Kind
+				for _, of := range p.Params {
+					params = append(params, of.Kind)
+				}
+				var columns []string
+				for _, of := range p.Columns {
+					columns = append(columns, of.Name+" "+of.Type.String())
+				}
+				require.Equal(t, c.params, params, c.sql)
+				require.Equal(t, c.columns, columns, c.sql)
+				if c.columns != nil && len(c.params) == 1 && c.declared == nil {
+					_, err = s.RunPrepared(t.Context(), p, []value.Value{value.NewText("1")})
+					require.NoError(t, err, c.sql)
+				}
+			}
+		}
+		_, err := s.Prepare(t.Context(), "select a from t where b = $1", []value.Kind{value.Int4})
+		require.Equal(t, sqlstate.UndefinedFunction, sqlstate.Of(err), "what was declared is not a literal")
+		all, err := s.Prepare(t.Context(), "select * from t", nil)
+		require.NoError(t, err)
+		_, err = s.RunPrepared(t.Context(), all, []value.Value{value.NewText("1")})
+		require.Equal(t, sqlstate.ProtocolViolation, sqlstate.Of(err))
+		play(t, s, []step{{"alter table t add d int", nil}})
+		_, err = s.RunPrepared(t.Context(), all, nil)
+		require.ErrorContains(t, err, "cached plan must not change result type")
+
+		// A constant in a type modifier is part of the plan, which texts with other constants cannot share.
+		for _, sql := range []string{"select c::numeric(10, 2) from t", "select c::numeric(12, 4) from t"} {
+			p, err := s.Prepare(t.Context(), sql, nil)
+			require.NoError(t, err, sql)
+			_, err = s.RunPrepared(t.Context(), p, nil)
+			require.NoError(t, err, sql)
+		}
+	})
 }

@@ -1,4 +1,5 @@
 // Package sqltest is the group of packages that test the SQL layer. They may import all others, and the database links none of them.
+// It also has what the tests of sessions share: [Boot] starts a cluster with engines, and [Play] runs statements on it.
 //
 //	testnodes     starts a cluster with transactions in one process
 //	answers       PostgreSQL's recorded answers to the scripts of query/testdata

@@ -18,4 +18,6 @@
 // A function whose name ends in In works in a transaction that its caller provides, and may be called again after a conflict. The other
 // files are named after their kind of object. permission.go checks the privilege that each statement needs, locks.go locks its tables, and
 // format.go refuses what nodes of an older release could not read.
+//
+// The tests run SQL on clusters of package sqltest. Those that need the parts of an engine, such as its schema leases, are in package query.
 package ddl

@@ -1,4 +1,4 @@
-package ddl
+package ddl_test
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
+	"github.com/phantomdb/phantomdb/query/internal/statement/ddl"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -20,7 +21,7 @@ func TestUnrelatedViewsAreNotBound(t *testing.T) {
 			tables[name] = &catalog.Table{Name: name, View: &catalog.View{Query: "SELECT 1 AS total"}}
 		}
 		return testing.AllocsPerRun(5, func() {
-			require.Equal(t, []catalog.StoredSQL{binder.QueryOf(tables["v"])}, readersOf(&catalog.Schema{Tables: tables}, "t", -1))
+			require.Equal(t, []catalog.StoredSQL{binder.QueryOf(tables["v"])}, ddl.ReadersOf(&catalog.Schema{Tables: tables}, "t"))
 		})
 	}
 	require.Less(t, allocations(1000), allocations(0)+100)

@@ -1,4 +1,4 @@
-package query_test
+package ddl_test
 
 import (
 	"testing"
@@ -6,13 +6,14 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
 // Format 5 stores no links, so equal definitions stand for them. They hold after the upgrade, and later ones are explicit.
 func TestPartitionsOfFormat5GetTheirLinks(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = meta.FormatInheritanceLinks - 1 })
-		s := w.engines[0].Session()
+		w := sqltest.BootWith(t, 1, 1, func(o *cluster.Options) { o.Format = meta.FormatInheritanceLinks - 1 })
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		const attached = `select inhrelid::regclass::text from pg_inherits join pg_index on indexrelid = inhrelid order by 1`
 		const inherited = `select (select count(*) from pg_constraint where conparentid <> 0) + (select count(*) from pg_trigger where tgparentid <> 0)`
@@ -33,7 +34,7 @@ func TestPartitionsOfFormat5GetTheirLinks(t *testing.T) {
 			{"alter index by_v attach partition equal", nil},
 			{"drop index equal", []string{"!2BP01"}},
 		})
-		w.raiseFormat(t, meta.FormatInheritanceLinks)
+		w.RaiseFormat(t, meta.FormatInheritanceLinks)
 		play(t, s, []step{
 			{attached, []string{"equal", "p1_pkey", "p21_pkey", "p2_pkey"}}, {inherited, []string{"9"}},
 			{"create index later on p2 (v)", nil},

@@ -1,21 +1,13 @@
-package query_test
+package ddl_test
 
 import (
 	"testing"
 
-	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
-func playAlone(t *testing.T, steps []step) {
-	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 2).engines[0].Session()
-		defer s.Close(t.Context())
-		play(t, s, steps)
-	})
-}
-
 func TestReplacedFunctionAppliesToChecks(t *testing.T) {
-	playAlone(t, []step{
+	sqltest.PlayAlone(t, []step{
 		{"create function most() returns int language plpgsql immutable as 'begin return 10; end'", nil},
 		{"create function fits(n int) returns bool language sql immutable as 'select n <= most()'", nil},
 		{"create function tiny(n int) returns bool language sql immutable as 'select n <= 10'", nil},
@@ -41,7 +33,7 @@ func TestReplacedFunctionAppliesToChecks(t *testing.T) {
 }
 
 func TestAlterTypeSetsCollation(t *testing.T) {
-	playAlone(t, []step{
+	sqltest.PlayAlone(t, []step{
 		{"create table t (a text)", nil}, {"create unique index on t (upper(a))", nil}, {"insert into t values ('é')", nil},
 		{`alter table t alter a type text collate "C"`, nil},
 		{"select upper(a) from t", []string{"é"}},
@@ -53,7 +45,7 @@ func TestAlterTypeSetsCollation(t *testing.T) {
 }
 
 func TestDropOfViewsThatNameEachOther(t *testing.T) {
-	playAlone(t, []step{
+	sqltest.PlayAlone(t, []step{
 		{"create table t (n int)", nil}, {"create view a as select 't'::regclass as x", nil}, {"create view b as table a", nil},
 		{"create or replace view a as select 't'::regclass as x, 'b'::regclass as y", nil},
 		{"drop table t", []string{"!2BP01"}}, {"drop table t cascade", nil},

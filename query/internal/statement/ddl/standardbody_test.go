@@ -1,4 +1,4 @@
-package query_test
+package ddl_test
 
 import (
 	"testing"
@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -49,11 +50,11 @@ var takeovers = succeeding(
 
 // What 0.5.0 has stored for RETURN and BEGIN ATOMIC is safe without any action, also before the format is raised.
 func TestFormerBodiesCannotBeTakenOver(t *testing.T) {
-	for name, makeFormer := range map[string]func(*testing.T, *testCluster){"stored": removeFunctionOptions, "dumped": nil} {
+	for name, makeFormer := range map[string]func(*testing.T, *sqltest.Cluster){"stored": removeFunctionOptions, "dumped": nil} {
 		t.Run(name, func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
-				w := bootWith(t, 1, 2, func(o *cluster.Options) { o.Format = 5 })
-				s := w.engines[0].Session()
+				w := sqltest.BootWith(t, 1, 2, func(o *cluster.Options) { o.Format = 5 })
+				s := w.Engines[0].Session()
 				defer s.Close(t.Context())
 				play(t, s, succeeding("create role intruder", "create schema own authorization intruder", "grant create on schema public to intruder",
 					"create table member (login text, team int)", "insert into member values ('ann', 1)", "create table log (t text)", "create sequence counter",
@@ -86,7 +87,7 @@ func TestFormerBodiesCannotBeTakenOver(t *testing.T) {
 
 // 0.5.0 has left out the schemas of row types and sequences.
 func TestFormerBodiesKeepRowTypesAndSequences(t *testing.T) {
-	playAlone(t, append(succeeding("create role intruder", "create schema own authorization intruder", "create role maker", "create schema app authorization maker",
+	sqltest.PlayAlone(t, append(succeeding("create role intruder", "create schema own authorization intruder", "create role maker", "create schema app authorization maker",
 		"create table account (a int)", "set role maker", "create table app.item (a int)", "create sequence app.counter", "reset role",
 		"create table notes (a int)", "set check_function_bodies = off",
 		"create function helper() returns text language sql as 'SELECT ROW(1)::account::text'",
@@ -101,7 +102,7 @@ func TestFormerBodiesKeepRowTypesAndSequences(t *testing.T) {
 
 // A quoted body that looks like a former one keeps reading a column that a migration replaces.
 func TestLookalikeOfFormerBodyKeepsItsColumn(t *testing.T) {
-	playAlone(t, append(succeeding("create table notes (id int)", "insert into notes values (1), (2), (3)", "set check_function_bodies = off",
+	sqltest.PlayAlone(t, append(succeeding("create table notes (id int)", "insert into notes values (1), (2), (3)", "set check_function_bodies = off",
 		"create function numbered(id int) returns bigint language sql as 'SELECT count(*) FROM public.notes WHERE id = $1'",
 		"create function named(id int) returns bigint language sql as 'SELECT count(*) FROM public.notes WHERE id = named.id'",
 		"create function added(id int) returns bigint language sql as 'SELECT (SELECT max(id) FROM public.notes) + id'",
@@ -112,7 +113,7 @@ func TestLookalikeOfFormerBodyKeepsItsColumn(t *testing.T) {
 }
 
 // removeFunctionOptions stores all functions as a node of 0.5.0 would have created them.
-func removeFunctionOptions(t *testing.T, w *testCluster) {
+func removeFunctionOptions(t *testing.T, w *sqltest.Cluster) {
 	changeCatalog(t, w, func(tx *txn.Tx, schema *catalog.Schema) (err error) {
 		for _, old := range schema.Functions {
 			f := *old
@@ -128,8 +129,8 @@ func removeFunctionOptions(t *testing.T, w *testCluster) {
 // Nodes of 0.5.0 read only Function.Body, so a standard body needs no new format.
 func TestStandardBodyRunsAsString(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWith(t, 1, 2, func(o *cluster.Options) { o.Format = 5 })
-		s := w.engines[0].Session()
+		w := sqltest.BootWith(t, 1, 2, func(o *cluster.Options) { o.Format = 5 })
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, succeeding("create table t (a int)", "create function fee(numeric) returns int return 7",
 			"create function put(a int) returns int begin atomic insert into t values (fee(a) + a) returning *; end",
@@ -154,7 +155,7 @@ func TestStandardBodyRunsAsString(t *testing.T) {
 
 // Where PostgreSQL follows a change that stored text cannot, the change is refused.
 func TestStandardBodyIsNeverBroken(t *testing.T) {
-	playAlone(t, append(succeeding("create type mood as enum ('sad', 'glad')", "create type pair as (x int, y int)", "create table t (m mood, n int)",
+	sqltest.PlayAlone(t, append(succeeding("create type mood as enum ('sad', 'glad')", "create type pair as (x int, y int)", "create table t (m mood, n int)",
 		"create function sad() returns bigint return (select count(*) from t where m = 'sad')", "create function y_of(p pair) returns int return p.y",
 		"create function total() returns bigint return (select sum(n) from t)", "create temporary table scratch (a int)",
 		"alter type mood add value 'calm'", "alter type mood rename value 'glad' to 'merry'", "alter type pair add attribute z int"), []step{

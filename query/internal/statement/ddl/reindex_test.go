@@ -1,4 +1,4 @@
-package query_test
+package ddl_test
 
 import (
 	"slices"
@@ -9,18 +9,19 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
 // REINDEX computes the entries of an index again after the results of its expression or condition have changed.
 func TestReindexComputesEntriesAgain(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 1, 1)
-		s, ctx := w.engines[0].Session(), t.Context()
+		w := sqltest.Boot(t, 1, 1)
+		s, ctx := w.Engines[0].Session(), t.Context()
 		defer s.Close(ctx)
 		// Another definition stands for other time zone rules, or a corrected function.
 		changeRules := func(from, to string) {
-			require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
+			require.NoError(t, w.Clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 				schema, err := catalog.Load(ctx, tx, nil)
 				if err != nil {
 					return err

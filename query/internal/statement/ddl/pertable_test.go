@@ -1,7 +1,6 @@
-package query_test
+package ddl_test
 
 import (
-	"encoding/json"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -9,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
-	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -17,8 +16,8 @@ import (
 func TestDDLAbortsOnlyWritersOfItsTable(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		for _, format := range []uint64{2, 3} {
-			w := bootWith(t, 3, 2, func(o *cluster.Options) { o.Format = format })
-			writer, admin := w.engines[0].Session(), w.engines[1].Session()
+			w := sqltest.BootWith(t, 3, 2, func(o *cluster.Options) { o.Format = format })
+			writer, admin := w.Engines[0].Session(), w.Engines[1].Session()
 			run(t, admin, "create table written (id serial primary key)")
 			for _, level := range []string{"serializable", "read committed"} {
 				for _, c := range []struct {
@@ -52,75 +51,11 @@ func TestDDLAbortsOnlyWritersOfItsTable(t *testing.T) {
 	})
 }
 
-// A node that reads only the changes has the same schema as one that reads all.
-func TestSchemaFromChangesIsComplete(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 1, 2)
-		s := w.engines[0].Session()
-		defer s.Close(t.Context())
-		run(t, s, "create table kept (k text primary key)")
-		for _, statements := range [][]string{
-			{"create schema app"},
-			{"create type app.mood as enum ('ok')"},
-			{"create table app.t (id serial primary key, m app.mood)"},
-			{"create function f(m app.mood) returns int language sql as 'select 1'"},
-			{"alter type app.mood rename to feeling"},
-			{"begin", "alter table app.t rename to u", "savepoint a", "create table lost (n int)", "table lost", "rollback to a", "create sequence q", "commit"},
-			{"alter table app.u set schema public"},
-			{"create view v as select nextval('q') from u"},
-			{"alter sequence q rename to r"},
-			{"alter default privileges grant select on tables to public"},
-			{"truncate u"},
-			{"alter schema app rename to other"},
-			{"drop table u cascade"},
-			{"drop schema other cascade"},
-		} {
-			run(t, s, "table kept")
-			before, _ := w.engines[0].CachedSchemas()
-			for _, sql := range statements {
-				run(t, s, sql)
-			}
-			run(t, s, "select from pg_class")
-			got, _ := w.engines[0].CachedSchemas()
-			want, err := w.engines[0].WholeSchema(t.Context())
-			require.NoError(t, err)
-			require.Same(t, want.Table("kept"), want.Tables["kept"], "Load fills the exported maps")
-			if len(want.Defaults) == len(before.Defaults) {
-				require.Same(t, before.Table("kept"), got.Table("kept"), "%s has read all definitions", statements)
-			}
-			require.Equal(t, normalized(t, want), normalized(t, got), "%s", statements)
-		}
-	})
-}
-
-// normalized returns a schema as decoded JSON. An empty map and a missing one are the same, and groups have no order.
-func normalized(t *testing.T, s *catalog.Schema) map[string]any {
-	text, err := json.Marshal(s)
-	require.NoError(t, err)
-	var fields map[string]any
-	require.NoError(t, json.Unmarshal(text, &fields))
-	for name, v := range fields {
-		if m, ok := v.(map[string]any); ok && len(m) == 0 {
-			fields[name] = nil
-		}
-	}
-	sequences := map[string]any{}
-	for q := range s.AllSequences() {
-		sequences[q.QualifiedName()] = *q
-	}
-	tables, err := json.Marshal(s.TablesByName(nil))
-	require.NoError(t, err)
-	fields["Tables"], fields["Sequences"] = string(tables), sequences
-	groups, _ := fields["Groups"].([]any)
-	fields["Groups"] = len(groups)
-	return fields
-}
-
 // Nodes of 0.2.0 could not maintain these tables.
 func TestNewDefinitionsBeforeUpgrade(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = 2 })
-		s := w.engines[0].Session()
+		w := sqltest.BootWith(t, 1, 1, func(o *cluster.Options) { o.Format = 2 })
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		run(t, s, "create table t (a text, d jsonb, i interval, words tsvector)")
 		run(t, s, "create function same(a text) returns text language plpgsql immutable as 'begin return a; end'")

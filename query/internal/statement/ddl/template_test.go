@@ -1,4 +1,4 @@
-package query_test
+package ddl_test
 
 import (
 	"testing"
@@ -7,14 +7,15 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
 // A copy has the objects and rows of its template, but not its settings. ALTER DATABASE SET takes effect with its transaction.
 func TestTemplatesAndSettingsOfDatabases(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 3, 0)
+		w := sqltest.Boot(t, 3, 0)
 		in := func(node int, database string, steps ...step) {
-			s, err := w.engines[node].Connect(t.Context(), query.Client{Database: database}, nil, nil)
+			s, err := w.Engines[node].Connect(t.Context(), query.Client{Database: database}, nil, nil)
 			require.NoError(t, err)
 			defer s.Close(t.Context())
 			play(t, s, steps)

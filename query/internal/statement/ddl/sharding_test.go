@@ -1,4 +1,4 @@
-package query_test
+package ddl_test
 
 import (
 	"errors"
@@ -19,25 +19,14 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// table returns the committed definition of a table.
-func (w *testCluster) table(t *testing.T, name string) (found *catalog.Table) {
-	require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
-		schema, err := catalog.Load(t.Context(), tx, nil)
-		if err == nil {
-			found = schema.Table(name)
-		}
-		return err
-	}))
-	return found
-}
-
 // shardingOf describes the sharding of a table and of each of its indexes, as in "hash 16 [0], range 1 []".
-func (w *testCluster) shardingOf(t *testing.T, name string) string {
-	table := w.table(t, name)
+func shardingOf(t *testing.T, w *sqltest.Cluster, name string) string {
+	table := w.Table(t, name)
 	list := []string{fmt.Sprint(table.Group.Method, table.Group.Buckets, table.Shard)}
 	for i := range table.Indexes {
 		entries := table.EntriesOf(&table.Indexes[i])
@@ -62,11 +51,11 @@ func TestDefaultSharding(t *testing.T) {
 	} {
 		virtualtime.Run(t, c.sql, func(t *testing.T) {
 			for format, want := range map[uint64]string{meta.FormatOrderedTables - 1: c.before, meta.FormatOrderedTables: c.want} {
-				w := bootWith(t, 1, 0, func(o *cluster.Options) { o.Format = format })
-				s := w.engines[0].Session()
-				runEach(t, s, strings.Split(c.sql, ";")...)
+				w := sqltest.BootWith(t, 1, 0, func(o *cluster.Options) { o.Format = format })
+				s := w.Engines[0].Session()
+				sqltest.RunEach(t, s, strings.Split(c.sql, ";")...)
 				s.Close(t.Context())
-				require.Equal(t, want, w.shardingOf(t, "t"), "format %d", format)
+				require.Equal(t, want, shardingOf(t, w, "t"), "format %d", format)
 			}
 		})
 	}
@@ -101,29 +90,29 @@ var tenantChecks = []step{
 
 func TestOrderedIndexesOfTenantTable(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 3, 0)
-		s := w.engines[1].Session()
+		w := sqltest.Boot(t, 3, 0)
+		s := w.Engines[1].Session()
 		defer s.Close(t.Context())
-		runEach(t, s, append(tenantTable, "set verify = on")...)
+		sqltest.RunEach(t, s, append(tenantTable, "set verify = on")...)
 		play(t, s, tenantChecks)
-		w.splitAnywhere(t, rand.New(rand.NewPCG(1, 1)), 10)
+		w.SplitAnywhere(t, rand.New(rand.NewPCG(1, 1)), 10)
 		play(t, s, tenantChecks)
-		runEach(t, s, "drop index t_kind_idx", "create index concurrently on t (kind)")
+		sqltest.RunEach(t, s, "drop index t_kind_idx", "create index concurrently on t (kind)")
 		play(t, s, append(tenantChecks, step{"select pg_relation_size('t_kind_idx') > 0", []string{"t"}}))
-		w.kept(t)
-		runEach(t, s, "truncate t cascade")
-		require.Zero(t, w.kept(t))
+		w.CheckKeys(t)
+		sqltest.RunEach(t, s, "truncate t cascade")
+		require.Zero(t, w.CheckKeys(t))
 	})
 }
 
 func TestAlterSharding(t *testing.T) {
 	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 3, 0)
-		s := w.engines[1].Session()
+		w := sqltest.Boot(t, 3, 0)
+		s := w.Engines[1].Session()
 		defer s.Close(t.Context())
-		runEach(t, s, tenantTable...)
-		keys := w.kept(t)
+		sqltest.RunEach(t, s, tenantTable...)
+		keys := w.CheckKeys(t)
 		for _, c := range [][2]string{
 			{"alter table t shard by range", "range 1 []"},
 			{"ALTER TABLE IF EXISTS ONLY public.t SHARD BY HASH (id) BUCKETS 3", "hash 3 [1]"},
@@ -132,29 +121,29 @@ func TestAlterSharding(t *testing.T) {
 			{"alter table t add column more int, shard by hash (tenant, id)", "hash 16 [0 1]"},
 			{"alter table t shard by default", "hash 16 [0], range 1 []"},
 		} {
-			runEach(t, s, strings.Split(c[0], ";")...)
-			require.True(t, strings.HasPrefix(w.shardingOf(t, "t"), c[1]), "%s: %s", c[0], w.shardingOf(t, "t"))
+			sqltest.RunEach(t, s, strings.Split(c[0], ";")...)
+			require.True(t, strings.HasPrefix(shardingOf(t, w, "t"), c[1]), "%s: %s", c[0], shardingOf(t, w, "t"))
 			play(t, s, tenantChecks)
-			require.Equal(t, keys, w.kept(t), c[0])
+			require.Equal(t, keys, w.CheckKeys(t), c[0])
 		}
-		id := w.table(t, "t").ID
+		id := w.Table(t, "t").ID
 		play(t, s, []step{
 			{"alter table t shard by default", nil}, {"alter table if exists nothing shard by range", nil},
 			{"alter table t shard by hash (kind)", []string{"!42P16"}}, {"alter table t shard by hash (nothing)", []string{"!42703"}},
 			{"alter table t shard by", []string{"!42601"}}, {"create role guest", nil}, {"set role guest", nil}, {"alter table t shard by range", []string{"!42501"}},
 		})
-		require.Equal(t, id, w.table(t, "t").ID, "the rows were moved")
+		require.Equal(t, id, w.Table(t, "t").ID, "the rows were moved")
 	})
 }
 
 func TestAlterShardingLosesNoWrite(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWaiting(t, 3, 0)
-		s := w.engines[0].Session()
+		w := sqltest.BootWaiting(t, 3, 0)
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
-		runEach(t, s, "create table t (id int primary key, v int) shard by hash (id)", "create index on t (v)")
+		sqltest.RunEach(t, s, "create table t (id int primary key, v int) shard by hash (id)", "create index on t (v)")
 		var writers sync.WaitGroup
-		for i, e := range w.engines {
+		for i, e := range w.Engines {
 			writers.Go(func() {
 				s, r := e.Session(), rand.New(rand.NewPCG(uint64(i), 0))
 				defer s.Close(t.Context())
@@ -162,24 +151,24 @@ func TestAlterShardingLosesNoWrite(t *testing.T) {
 					if _, err := s.Run(t.Context(), fmt.Sprintf("insert into t values (%d, 1)", 100*i+n)); err != nil {
 						t.Error(err)
 					}
-					pause(r)
+					sqltest.Pause(r)
 				}
 			})
 		}
-		runEach(t, s, "alter table t shard by default", "alter table t shard by hash (id)", "alter table t shard by range")
+		sqltest.RunEach(t, s, "alter table t shard by default", "alter table t shard by hash (id)", "alter table t shard by range")
 		writers.Wait()
-		require.Equal(t, 2*180, w.kept(t))
+		require.Equal(t, 2*180, w.CheckKeys(t))
 	})
 }
 
 func TestTableWithoutKeyKeepsInsertionOrder(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 1, 0)
-		s := w.engines[0].Session()
-		runEach(t, s, "create table t (n int)", "insert into t select generate_series(1, 9000)", "insert into t values (9001), (9002)")
+		w := sqltest.Boot(t, 1, 0)
+		s := w.Engines[0].Session()
+		sqltest.RunEach(t, s, "create table t (n int)", "insert into t select generate_series(1, 9000)", "insert into t values (9001), (9002)")
 		s.Close(t.Context())
 		time.Sleep(time.Second) // of virtual time, as for a restart
-		restarted, err := query.New(w.Node(1), w.clients[0], query.Options{})
+		restarted, err := query.New(w.Node(1), w.Clients[0], query.Options{})
 		require.NoError(t, err)
 		s = restarted.Session()
 		defer s.Close(t.Context())
@@ -206,18 +195,18 @@ func TestAscendingKeysSplitAtTheEnd(t *testing.T) {
 	slowtest.Mark(t)
 	for key, atEnd := range map[string]bool{"g": true, "g * 7919 % 10007": false} {
 		virtualtime.Run(t, key, func(t *testing.T) {
-			w := boot(t, 1, 0, func(o *txn.Options) { o.Store.MemTableBytes = 256 << 10 })
-			s := w.engines[0].Session()
+			w := sqltest.Boot(t, 1, 0, func(o *txn.Options) { o.Store.MemTableBytes = 256 << 10 })
+			s := w.Engines[0].Session()
 			defer s.Close(t.Context())
 			run(t, s, "create table t (id int primary key, v text)")
 			shards, copied := 1, 0
 			for first := 0; first < 6000; first += 50 {
 				run(t, s, fmt.Sprintf("insert into t select %s, (select string_agg(md5((g * 40 + i)::text), '') from generate_series(1, 30) i) from generate_series(%d, %d) g", key, first, first+49))
 				time.Sleep(time.Second) // of virtual time, for flushes and for new shards to get their leases
-				require.NoError(t, w.engines[0].Maintain(t.Context(), 2<<20))
+				require.NoError(t, w.Engines[0].Maintain(t.Context(), 2<<20))
 				if parts := w.Node(1).Parts(meta.Span{Start: catalog.Prefix}); len(parts) > shards {
 					shards = len(parts)
-					require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
+					require.NoError(t, w.Clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 						rows, err := tx.Scan(t.Context(), parts[shards-1].Span.Start, "", 0)
 						copied += len(rows)
 						return err
@@ -233,11 +222,11 @@ func TestAscendingKeysSplitAtTheEnd(t *testing.T) {
 
 func TestLargeOrderedTableIsScannedInParts(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 2, 0, defaultMemTable)
-		for i, e := range w.engines {
+		w := sqltest.Boot(t, 2, 0, sqltest.DefaultMemTable)
+		for i, e := range w.Engines {
 			s := e.Session()
 			if i == 0 {
-				runEach(t, s, "create table t (id int primary key, v int)", "insert into t select g, g % 1000 from generate_series(1, 70000) g", "update t set v = -1 where id = 5")
+				sqltest.RunEach(t, s, "create table t (id int primary key, v int)", "insert into t select g, g % 1000 from generate_series(1, 70000) g", "update t set v = -1 where id = 5")
 			}
 			queries := []step{
 				{"select count(*), sum(v) from t", []string{"70000|34964994"}},
@@ -248,10 +237,10 @@ func TestLargeOrderedTableIsScannedInParts(t *testing.T) {
 			}
 			play(t, s, queries)
 			for _, q := range queries[:2] {
-				require.Regexp(t, `as columns.*, in [4-6] parts`, strings.Join(rows(run(t, s, "explain (analyze, dist) "+q.sql)), "\n"))
+				require.Regexp(t, `as columns.*, in [4-6] parts`, strings.Join(rows(run(t, s, "explain (analyze, dist) "+q.SQL)), "\n"))
 			}
 			if i == 0 {
-				_, err := w.Node(1).Split(t.Context(), w.table(t, "t").RowKey([]value.Value{value.NewInt(value.Int4, 35000)}))
+				_, err := w.Node(1).Split(t.Context(), w.Table(t, "t").RowKey([]value.Value{value.NewInt(value.Int4, 35000)}))
 				require.NoError(t, err)
 			}
 			s.Close(t.Context())
@@ -273,14 +262,14 @@ func TestShardByIsNeverIgnored(t *testing.T) {
 	} {
 		steps = append(steps, step{sql, []string{"!42601"}})
 	}
-	playAlone(t, steps)
+	sqltest.PlayAlone(t, steps)
 }
 
 func TestShardByWorksWhereverDDLDoes(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 3, 0).engines[1].Session()
+		s := sqltest.Boot(t, 3, 0).Engines[1].Session()
 		defer s.Close(t.Context())
-		runEach(t, s, "create table t (a int primary key, b int)", "insert into t values (1, 2)", "create table tenants (a int, b int, primary key (a, b))",
+		sqltest.RunEach(t, s, "create table t (a int primary key, b int)", "insert into t values (1, 2)", "create table tenants (a int, b int, primary key (a, b))",
 			"create function f() returns void language plpgsql as $$ begin alter table t shard by reference; end $$",
 			"create function g() returns int language sql as $$ alter table t shard by hash (a) buckets 2; select 1; $$")
 		for _, c := range [][3]string{
@@ -298,14 +287,14 @@ func TestShardByWorksWhereverDDLDoes(t *testing.T) {
 			{"refresh materialized view m", "m", "reference"},
 		} {
 			run(t, s, c[0])
-			require.Equal(t, c[2], said(t, s, "select phantom_sharding('"+c[1]+"'::regclass)"), c[0])
+			require.Equal(t, c[2], sqltest.FirstColumn(t, s, "select phantom_sharding('"+c[1]+"'::regclass)"), c[0])
 		}
 		_, err := s.Run(t.Context(), "create table e as select * from t shard by hash (a)")
 		require.ErrorContains(t, err, "has no primary key")
 
-		manual, err := os.ReadFile("../docs/concepts/sharding.md")
+		manual, err := os.ReadFile("../../../../docs/concepts/sharding.md")
 		require.NoError(t, err)
-		runEach(t, s, "create view v as select 1", string(regexp.MustCompile(`(?s)do \$\$.*?end \$\$`).Find(manual)))
+		sqltest.RunEach(t, s, "create view v as select 1", string(regexp.MustCompile(`(?s)do \$\$.*?end \$\$`).Find(manual)))
 		play(t, s, []step{
 			{"select relname, phantom_sharding(oid) from pg_class where relname in ('t', 'a', 'b', 'd', 'v', 't_pkey') order by 1",
 				[]string{"a|default: range", "b|reference", "d|default: range", "t|default: range", "t_pkey|NULL", "v|NULL"}},

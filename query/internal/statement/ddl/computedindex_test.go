@@ -1,4 +1,4 @@
-package query_test
+package ddl_test
 
 import (
 	"fmt"
@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -23,8 +24,8 @@ import (
 // Partial indexes and indexes of expressions find what a scan finds, whatever statements change the rows.
 func TestComputedIndexesFindWhatScansFind(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 3, 3)
-		s := w.engines[0].Session()
+		w := sqltest.Boot(t, 3, 3)
+		s := w.Engines[0].Session()
 		play(t, s, []step{
 			{"create table t (id int primary key, mail text, gone int, n int)", nil},
 			{"create unique index t_mail on t (lower(mail)) where gone is null", nil},
@@ -34,15 +35,15 @@ func TestComputedIndexesFindWhatScansFind(t *testing.T) {
 		seed := harness.Seed()
 		t.Logf("seed %d (PHANTOM_SEED)", seed)
 		rng := rand.New(rand.NewPCG(seed, 1))
-		for i := range rounds(slowtest.Rounds(40, 80), 160) {
+		for i := range sqltest.Rounds(slowtest.Rounds(40, 80), 160) {
 			sql := randomChange(rng)
-			if _, err := w.engines[i%3].Session().Run(t.Context(), sql); err != nil {
+			if _, err := w.Engines[i%3].Session().Run(t.Context(), sql); err != nil {
 				require.Equal(t, sqlstate.UniqueViolation, sqlstate.Of(err), "%s: %v", sql, err)
 			}
 			if i%20 != 19 {
 				continue
 			}
-			w.kept(t)
+			w.CheckKeys(t)
 			for n := range 5 {
 				mail := string(rune('a' + n))
 				for with, without := range map[string]string{
@@ -50,8 +51,8 @@ func TestComputedIndexesFindWhatScansFind(t *testing.T) {
 					fmt.Sprintf("n %% 5 = %d", n):                            fmt.Sprintf("(n + 0) %% 5 = %d", n),
 					fmt.Sprintf("n = %d and mail <> 'a' and gone = 1", n):    fmt.Sprintf("n + 0 = %d and mail <> 'a' and gone = 1", n),
 				} {
-					require.Contains(t, said(t, s, "explain select id from t where "+with), "index t_", with)
-					require.NotContains(t, said(t, s, "explain select id from t where "+without), "index t_", without)
+					require.Contains(t, sqltest.FirstColumn(t, s, "explain select id from t where "+with), "index t_", with)
+					require.NotContains(t, sqltest.FirstColumn(t, s, "explain select id from t where "+without), "index t_", without)
 					require.Equal(t, ids(t, s, without), ids(t, s, with), "%s after %s", with, sql)
 				}
 			}
@@ -93,7 +94,7 @@ func randomChange(rng *rand.Rand) string {
 // A partial index is used if the query implies its condition, and only then.
 func TestPartialIndexIsUsed(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 2).engines[0].Session()
+		s := sqltest.Boot(t, 1, 2).Engines[0].Session()
 		play(t, s, []step{
 			{"create table t (id int primary key, a int, b text, c int, d boolean)", nil},
 			{"create index t_null on t (a) where b is not null", nil},
@@ -127,7 +128,7 @@ func TestPartialIndexIsUsed(t *testing.T) {
 			"coalesce(b, 'none') = 'x' and a = 1 and c = 3": "",
 			"coalesce(b, 'some') = 'x' and a = 1 and c = 2": "",
 		} {
-			text := said(t, s, "explain select * from t where "+where)
+			text := sqltest.FirstColumn(t, s, "explain select * from t where "+where)
 			if index == "" {
 				require.NotContains(t, text, "index t_", where)
 			} else {
@@ -140,56 +141,35 @@ func TestPartialIndexIsUsed(t *testing.T) {
 // Rows that are loaded into an empty table are in its indexes, and plans weigh these by the statistics of the columns.
 func TestComputedIndexesOfManyRows(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 1, 2)
-		s := w.engines[0].Session()
+		w := sqltest.Boot(t, 1, 2)
+		s := w.Engines[0].Session()
 		play(t, s, []step{
 			{"create table t (id int primary key, b text, c text)", nil},
 			{"create index t_lower on t (lower(b))", nil},
 			{"create index t_open on t (id) where c = 'open'", nil},
 			{"insert into t select i, 'X' || i / 3, case when i % 5000 = 7 then 'open' else 'closed' end from generate_series(1, 20000) i", nil},
 		})
-		require.Equal(t, 2*20_000+4, w.kept(t))
-		said(t, s, "analyze t")
+		require.Equal(t, 2*20_000+4, w.CheckKeys(t))
+		sqltest.FirstColumn(t, s, "analyze t")
 		for where, want := range map[string][]string{
 			"lower(b) = 'x7'": {"21", "22", "23"},
 			"c = 'open'":      {"10007", "15007", "5007", "7"},
 		} {
-			require.Contains(t, said(t, s, "explain select id from t where "+where), "index t_", where)
+			require.Contains(t, sqltest.FirstColumn(t, s, "explain select id from t where "+where), "index t_", where)
 			require.Equal(t, want, ids(t, s, where), where)
 		}
-		require.NotContains(t, said(t, s, "explain select id from t where c = 'closed'"), "index t_")
-		require.NotContains(t, said(t, s, "explain select id from t where lower(b) > 'a'"), "index t_")
-	})
-}
-
-// A constant that decides whether a partial index can be used does not share the plan of others, and other constants still
-// share one.
-func TestPlansForConstantsOfIndexes(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 2).engines[0].Session()
-		play(t, s, []step{{"create table t (id int primary key, a int, b text)", nil}, {"create index t_open on t (a) where b = 'open'", nil}})
-		const open = "select id from t where a = 1 and b = 'open'"
-		for range 2 {
-			for _, sql := range []string{"select id from t where a = 2 and b = 'closed'", open, "select id from t where a = 3 and b = 'late'", "select id from t where a = 4 and b = 'open'"} {
-				ids := said(t, s, sql)
-				require.Empty(t, ids)
-			}
-		}
-		plans, err := s.Plans(open)
-		require.NoError(t, err)
-		require.Len(t, plans, 2)
-		require.Contains(t, plans[0], "index t_open")
-		require.NotContains(t, plans[1], "index t_open")
+		require.NotContains(t, sqltest.FirstColumn(t, s, "explain select id from t where c = 'closed'"), "index t_")
+		require.NotContains(t, sqltest.FirstColumn(t, s, "explain select id from t where lower(b) > 'a'"), "index t_")
 	})
 }
 
 // While an index is being filled, rows for which it cannot be computed can still be changed and deleted: they are older.
 func TestFillingIndexThatFails(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 1, 2)
-		s, ctx := w.engines[0].Session(), t.Context()
+		w := sqltest.Boot(t, 1, 2)
+		s, ctx := w.Engines[0].Session(), t.Context()
 		play(t, s, []step{{"create table t (a int primary key, b int)", nil}, {"insert into t values (1, 0), (2, 0), (3, 5)", nil}})
-		require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
+		require.NoError(t, w.Clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 			schema, err := catalog.Load(ctx, tx, nil)
 			if err != nil {
 				return err
@@ -209,7 +189,7 @@ func TestFillingIndexThatFails(t *testing.T) {
 			{"update t set b = 0 where a = 1", []string{"!22012"}},
 			{"delete from t where a = 2", nil},
 		})
-		require.Equal(t, 4, w.kept(t))
+		require.Equal(t, 4, w.CheckKeys(t))
 		play(t, s, []step{{"create index x on t ((10 / b))", nil}, {"select a from t where 10 / b = 5", []string{"1"}}})
 	})
 }
@@ -218,8 +198,8 @@ func TestFillingIndexThatFails(t *testing.T) {
 // same name, and none fails to serialize or deadlocks.
 func TestSoftDeletesAtReadCommitted(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWaiting(t, 3, 2)
-		s := w.engines[0].Session()
+		w := sqltest.BootWaiting(t, 3, 2)
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table t (id int primary key, name text, gone int, n int)", nil},
@@ -229,14 +209,14 @@ func TestSoftDeletesAtReadCommitted(t *testing.T) {
 		var work sync.WaitGroup
 		for i := range sessions {
 			work.Go(func() {
-				s := w.engines[i%3].Session()
+				s := w.Engines[i%3].Session()
 				defer s.Close(t.Context())
 				for j := range each {
 					block := []string{
 						"update t set gone = id where lower(name) = 'a' and gone is null",
 						fmt.Sprintf("insert into t values (%d, 'A', null, 1) on conflict (lower(name)) where gone is null do update set n = t.n + 1", i*each+j),
 					}
-					assert.NoError(t, runBlock(t.Context(), s, block...))
+					assert.NoError(t, sqltest.RunBlock(t.Context(), s, block...))
 				}
 			})
 		}
@@ -245,6 +225,6 @@ func TestSoftDeletesAtReadCommitted(t *testing.T) {
 			{"select sum(n) from t", []string{fmt.Sprint(sessions * each)}},
 			{"select count(*) from t where gone is null", []string{"1"}},
 		})
-		w.kept(t)
+		w.CheckKeys(t)
 	})
 }

@@ -1,24 +1,21 @@
-package query_test
+package ddl_test
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
-	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
 // Other sessions see the schema changes of a block from its COMMIT on, on every node, and writers that
 // began before cannot write rows in the old form.
 func TestSchemaChangesInBlock(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 3, 2)
-		s, other, third := w.engines[0].Session(), w.engines[1].Session(), w.engines[2].Session()
+		w := sqltest.Boot(t, 3, 2)
+		s, other, third := w.Engines[0].Session(), w.Engines[1].Session(), w.Engines[2].Session()
 		play(t, s, []step{{"create table t (id int primary key, v int)", nil}, {"insert into t values (1, 2)", nil}})
 		for range 10 { // with a lease of the schema
 			play(t, other, []step{{"select * from t", []string{"1|2"}}})
@@ -30,8 +27,8 @@ func TestSchemaChangesInBlock(t *testing.T) {
 		})
 		play(t, other, []step{{"select * from t", []string{"1|2"}}, {"select * from u", []string{"!42P01"}}})
 		run(t, third, "begin")
-		require.Empty(t, runAfterCommit(t, s, third, "insert into t values (2, 5)"))
-		for _, e := range w.engines {
+		require.Empty(t, sqltest.RunAfterCommit(t, s, third, "insert into t values (2, 5)"))
+		for _, e := range w.Engines {
 			play(t, e.Session(), []step{
 				{"select * from t", []string{"1|4|3"}}, {"select id from t where v = 4", []string{"1"}}, {"select * from u", []string{"7"}},
 			})
@@ -40,8 +37,8 @@ func TestSchemaChangesInBlock(t *testing.T) {
 
 		// Another schema change waits for the block, and finds what it has left.
 		play(t, s, []step{{"begin", nil}, {"alter table t drop column w", nil}})
-		done := later(t, other, "alter table t add column w text default 'new'")
-		requireWaits(t, done)
+		done := sqltest.Later(t, other, "alter table t add column w text default 'new'")
+		sqltest.RequireWaits(t, done)
 		play(t, s, []step{{"commit", nil}})
 		require.Empty(t, <-done)
 		play(t, third, []step{{"select * from t order by id", []string{"1|4|new", "2|5|new"}}})
@@ -51,7 +48,7 @@ func TestSchemaChangesInBlock(t *testing.T) {
 // The statements of one text are one transaction, also if they change the schema.
 func TestScriptsWithSchemaChanges(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := sqltest.Boot(t, 1, 1).Engines[0].Session()
 		run := func(sql string) error { return s.RunAll(t.Context(), sql, func(*query.Result) error { return nil }) }
 		require.Error(t, run("create table t (id int primary key); insert into t values (1); create table t (a int)"))
 		play(t, s, []step{{"select * from t", []string{"!42P01"}}})
@@ -67,7 +64,7 @@ func TestScriptsWithSchemaChanges(t *testing.T) {
 // SELECT INTO makes a table, by each protocol.
 func TestSelectInto(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := sqltest.Boot(t, 1, 1).Engines[0].Session()
 		play(t, s, []step{{"create table t (a int)", nil}, {"insert into t values (1), (2)", nil}, {"select a * 2 as b into u from t", nil}, {"select sum(b) from u", []string{"6"}}})
 		p, err := s.Prepare(t.Context(), "select a into v from t", nil)
 		require.NoError(t, err)
@@ -75,29 +72,5 @@ func TestSelectInto(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "SELECT 2", r.Command)
 		play(t, s, []step{{"select count(*) from v", []string{"2"}}})
-	})
-}
-
-// If another session considers the COMMIT of a schema change abandoned, the block is rolled back, and the schema can be
-// changed again.
-func TestAbandonedCommitOfSchemaChange(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 1, 1)
-		s := w.engines[0].Session()
-		play(t, s, []step{{"create table t (id int primary key)", nil}, {"begin", nil}, {"alter table t add column a int", nil}})
-		w.engines[0].ReadUnderLease(time.Second) // the commit waits for it, with the catalog closed
-		committed := later(t, s, "commit")
-		requireWaits(t, committed)
-		require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
-			list, err := catalog.LeaseBarriers(t.Context(), tx)
-			if err != nil {
-				return err
-			}
-			require.Len(t, list, 1)
-			_, err = list[0].Remove(t.Context(), tx)
-			return err
-		}))
-		require.Equal(t, []string{"!" + string(sqlstate.ObjectInUse)}, <-committed)
-		play(t, s, []step{{"select a from t", []string{"!42703"}}, {"alter table t add column a int", nil}, {"select a from t", nil}})
 	})
 }

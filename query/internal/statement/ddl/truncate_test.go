@@ -1,16 +1,23 @@
-package query_test
+package ddl_test
 
 import (
 	"fmt"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
+	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
 // TRUNCATE CASCADE needs a new ID for each table, also at the end of the block of IDs that its database has.
 func TestTruncateCascadeReservesIDs(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := enter(t, boot(t, 1, 0).engines[0], "shop").Session
+		s, err := sqltest.Boot(t, 1, 0).Engines[0].Connect(t.Context(), query.Client{User: "ann", Database: "shop"}, func(*sqlstate.Error) {}, nil)
+		require.NoError(t, err)
+		defer s.Close(t.Context())
 		run(t, s, "create table parent (id int primary key)")
 		for i := range 6 {
 			run(t, s, fmt.Sprintf("create table child%d (id int references parent)", i))

@@ -1,4 +1,4 @@
-package query_test
+package ddl_test
 
 import (
 	"errors"
@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -34,15 +35,15 @@ func runBehind(t *testing.T, s *query.Session, sql string, pause time.Duration) 
 }
 
 // writerAndAdmin returns sessions on two nodes of a new cluster.
-func writerAndAdmin(t *testing.T) (w *testCluster, writer, admin *query.Session) {
-	w = boot(t, 3, 2)
-	writer, admin = w.engines[0].Session(), w.engines[1].Session()
+func writerAndAdmin(t *testing.T) (w *sqltest.Cluster, writer, admin *query.Session) {
+	w = sqltest.Boot(t, 3, 2)
+	writer, admin = w.Engines[0].Session(), w.Engines[1].Session()
 	return w, writer, admin
 }
 
 // requireEntries checks that the last index of the table t has one entry for each row.
-func requireEntries(t *testing.T, w *testCluster, s *query.Session) {
-	entries, err := w.engines[0].EntriesOfLastIndex(t.Context(), "t")
+func requireEntries(t *testing.T, w *sqltest.Cluster, s *query.Session) {
+	entries, err := w.EntriesOfLastIndex(t.Context(), "t")
 	require.NoError(t, err)
 	play(t, s, []step{{"select count(*) from t", []string{fmt.Sprint(entries)}}})
 }
@@ -69,7 +70,7 @@ func TestHarmlessDDLWaitsForNoWriter(t *testing.T) {
 			}
 			run(t, writer, "begin isolation level "+level)
 			run(t, writer, "insert into t (n) values (1)")
-			require.Empty(t, runAfterCommit(t, writer, admin, "alter table t set (fillfactor = 80), drop constraint positive"))
+			require.Empty(t, sqltest.RunAfterCommit(t, writer, admin, "alter table t set (fillfactor = 80), drop constraint positive"))
 		}
 		play(t, writer, []step{{"select obj_description('t'::regclass), count(*) from t", []string{"a|51"}}})
 	})
@@ -77,8 +78,8 @@ func TestHarmlessDDLWaitsForNoWriter(t *testing.T) {
 
 func TestDDLWaitsBrieflyForWriters(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWithoutTableLocks(t, 3, 2)
-		writer, admin := w.engines[0].Session(), w.engines[1].Session()
+		w := sqltest.BootWithoutTableLocks(t, 3, 2)
+		writer, admin := w.Engines[0].Session(), w.Engines[1].Session()
 		defer writer.Close(t.Context())
 		defer admin.Close(t.Context())
 		run(t, admin, "create table t (id serial primary key)")
@@ -95,7 +96,7 @@ func TestDDLWaitsBrieflyForWriters(t *testing.T) {
 func TestConcurrentIndexWaitsForOldWriters(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w, old, admin := writerAndAdmin(t)
-		later := w.engines[2].Session()
+		later := w.Engines[2].Session()
 		for _, s := range []*query.Session{old, admin, later} {
 			defer s.Close(t.Context())
 		}
@@ -129,7 +130,7 @@ func TestConcurrentIndexWaitsForOldWriters(t *testing.T) {
 func TestConcurrentIndexSparesWriterOfBackfilledRow(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w, old, admin := writerAndAdmin(t)
-		later := w.engines[2].Session()
+		later := w.Engines[2].Session()
 		for _, s := range []*query.Session{old, admin, later} {
 			defer s.Close(t.Context())
 		}
@@ -152,7 +153,7 @@ func TestConcurrentIndexSparesWriterOfBackfilledRow(t *testing.T) {
 func TestConcurrentIndexAfterOldWriters(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w, old, admin := writerAndAdmin(t)
-		other := w.engines[2].Session()
+		other := w.Engines[2].Session()
 		for _, s := range []*query.Session{old, admin, other} {
 			defer s.Close(t.Context())
 		}
@@ -194,15 +195,15 @@ func TestConcurrentIndexAfterOldWriters(t *testing.T) {
 // Transactions overlap all the time, so there is no moment without a writer.
 func TestConcurrentIndexUnderLoad(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 3, 2)
-		admin := w.engines[1].Session()
+		w := sqltest.Boot(t, 3, 2)
+		admin := w.Engines[1].Session()
 		defer admin.Close(t.Context())
 		run(t, admin, "create table t (id int primary key, n int)")
 		var writers sync.WaitGroup
 		var stop atomic.Bool
 		for i, level := range blockLevels {
 			writers.Go(func() {
-				s, r := w.engines[i].Session(), rand.New(rand.NewPCG(1, uint64(i)))
+				s, r := w.Engines[i].Session(), rand.New(rand.NewPCG(1, uint64(i)))
 				defer s.Close(t.Context())
 				for !stop.Load() {
 					for _, sql := range []string{
@@ -240,5 +241,5 @@ func TestCommentStaysWithItsIndex(t *testing.T) {
 		steps = append(steps, step{"comment on index x is 'old'", nil}, step{ddl, nil}, step{"create index x on t (n)", nil},
 			step{"select count(obj_description('x'::regclass, 'pg_class'))", []string{"0"}})
 	}
-	playAlone(t, append(steps, step{"select obj_description('y'::regclass, 'pg_class')", []string{"old"}}))
+	sqltest.PlayAlone(t, append(steps, step{"select obj_description('y'::regclass, 'pg_class')", []string{"old"}}))
 }

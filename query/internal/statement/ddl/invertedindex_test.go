@@ -1,4 +1,4 @@
-package query_test
+package ddl_test
 
 import (
 	"context"
@@ -19,6 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -116,30 +117,30 @@ func (d documentSource) condition(depth int) string {
 func TestInvertedIndexesFindWhatScansFind(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		for stream, sharding := range []string{"", " shard by range"} {
-			w, d := boot(t, 3-2*stream, 3), newDocumentSource(t, uint64(stream))
-			s := w.engines[0].Session()
+			w, d := sqltest.Boot(t, 3-2*stream, 3), newDocumentSource(t, uint64(stream))
+			s := w.Engines[0].Session()
 			play(t, s, []step{
 				{searchedTable + sharding, nil},
 				{"create index t_some on t using gin (doc jsonb_path_ops, words) where n > 0", nil},
 				{"create index t_all on t using gin (doc, tags, (doc->'a') jsonb_path_ops)", nil},
 				{"create index t_words on t using gin (words)", nil},
 			})
-			for round := range rounds(2, 6) {
+			for round := range sqltest.Rounds(2, 6) {
 				for range 20 {
 					if _, err := s.Run(t.Context(), d.change()); err != nil {
 						require.Equal(t, sqlstate.UniqueViolation, sqlstate.Of(err), "%v", err)
 					}
 				}
-				w.kept(t)
+				w.CheckKeys(t)
 				play(t, s, []step{{"begin", nil}})
 				if round%2 == 1 {
-					said(t, s, fmt.Sprintf("update t set doc = %v, tags = %v, words = %v, n = %v where id %% 4 = 0", d.values()...))
+					sqltest.FirstColumn(t, s, fmt.Sprintf("update t set doc = %v, tags = %v, words = %v, n = %v where id %% 4 = 0", d.values()...))
 				}
 				for range 25 {
 					where := d.condition(2) + d.oneOf("", " and n = 1", " and id > 9")
 					scan := "case when " + where + " then 1 end = 1"
-					require.Contains(t, said(t, s, "explain select id from t where "+where), "by index t_", where)
-					require.NotContains(t, said(t, s, "explain select id from t where "+scan), "index", where)
+					require.Contains(t, sqltest.FirstColumn(t, s, "explain select id from t where "+where), "by index t_", where)
+					require.NotContains(t, sqltest.FirstColumn(t, s, "explain select id from t where "+scan), "index", where)
 					require.Equal(t, ids(t, s, scan), ids(t, s, where), where)
 				}
 				play(t, s, []step{{"commit", nil}})
@@ -166,18 +167,17 @@ func TestInvertedIndexReadsFewRows(t *testing.T) {
 	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		for _, sharding := range []string{"", " shard by range"} {
-			w := boot(t, 1, 2)
-			s := w.engines[0].Session()
+			w := sqltest.Boot(t, 1, 2)
+			s := w.Engines[0].Session()
 			play(t, s, []step{
 				{"create table t (id int primary key, doc jsonb, tags varchar(9)[], body text)" + sharding, nil},
 				{"create index on t using gin (doc, tags)", nil},
 				{"insert into t select i, jsonb_build_object('all', 1, 'a', i % 50, 'b', i % 60), array['t' || i], 'cat w' || i from generate_series(1, 3000) i", nil},
 				{"create index on t using gin (to_tsvector('english', body))", nil},
 			})
-			require.Equal(t, 3000*(1+6+1+2), w.kept(t))
+			require.Equal(t, 3000*(1+6+1+2), w.CheckKeys(t))
 			if sharding != "" { // most rows are then in another shard than the entries
-				schema, _ := w.engines[0].CachedSchemas()
-				_, err := w.Node(1).Split(t.Context(), schema.Table("t").RowKey([]value.Value{value.NewInt(value.Int4, 2000)}))
+				_, err := w.Node(1).Split(t.Context(), w.Table(t, "t").RowKey([]value.Value{value.NewInt(value.Int4, 2000)}))
 				require.NoError(t, err)
 			}
 			for where, want := range map[string]int{
@@ -204,7 +204,7 @@ func TestInvertedIndexReadsFewRows(t *testing.T) {
 			if sharding == "" { // the search goes on after its first batch, although the bucket is in memory by column
 				require.Equal(t, 180, rowsSearched(t, s, `select id from t where doc @> '{"a": 1}' or doc @> '{"a": 2}' or doc @> '{"a": 3}'`))
 			}
-			require.NotContains(t, said(t, s, "explain select id from t where id in (1, 2) and doc ? 'a'"), "search")
+			require.NotContains(t, sqltest.FirstColumn(t, s, "explain select id from t where id in (1, 2) and doc ? 'a'"), "search")
 		}
 	})
 }
@@ -212,7 +212,7 @@ func TestInvertedIndexReadsFewRows(t *testing.T) {
 // A search that lacks memory, or whose operand fails, leaves the rows to the scan and its filter.
 func TestInvertedIndexFallsBackToScan(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1, func(o *txn.Options) { o.Programs = query.ProgramsOf(exec.NewMemory(4 << 10)) }).engines[0].Session()
+		s := sqltest.Boot(t, 1, 1, func(o *txn.Options) { o.Programs = sqltest.ProgramsOf(exec.NewMemory(4 << 10)) }).Engines[0].Session()
 		const failing = "select id from t where tags @> array[1.0 / (select count(*) from t where id < 0)]"
 		play(t, s, []step{
 			{searchedTable, nil}, {"create index on t using gin (tags)", nil}, {failing, nil},
@@ -227,8 +227,8 @@ func TestInvertedIndexFallsBackToScan(t *testing.T) {
 func TestInvertedIndexForbidsWriteSkew(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		for _, sharding := range []string{"", " shard by range"} {
-			w := boot(t, 1, 2)
-			a, b := w.engines[0].Session(), w.engines[0].Session()
+			w := sqltest.Boot(t, 1, 2)
+			a, b := w.Engines[0].Session(), w.Engines[0].Session()
 			play(t, a, []step{{searchedTable + sharding, nil}, {"create index on t using gin (tags)", nil}})
 			for _, s := range []*query.Session{a, b} {
 				play(t, s, []step{{"begin", nil}, {"select count(*) from t where tags @> '{1}'", []string{"0"}}})
@@ -247,8 +247,8 @@ func TestInvertedIndexForbidsWriteSkew(t *testing.T) {
 // A row that fails the recheck is not locked.
 func TestInvertedIndexLocksOnlyMatches(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWaiting(t, 1, 2)
-		a, b := w.engines[0].Session(), w.engines[0].Session()
+		w := sqltest.BootWaiting(t, 1, 2)
+		a, b := w.Engines[0].Session(), w.Engines[0].Session()
 		play(t, a, []step{
 			{searchedTable + " shard by range", nil}, {"create index on t using gin (tags)", nil},
 			{"insert into t (id, tags, n) values (1, '{1}', 1), (2, '{1}', 2)", nil},
@@ -262,10 +262,10 @@ func TestInvertedIndexLocksOnlyMatches(t *testing.T) {
 // An UPDATE, also that of ON CONFLICT, writes no entry of a token that stays.
 func TestUpdateWritesOnlyChangedTokens(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 1, 1)
-		s, ctx := w.engines[0].Session(), t.Context()
+		w := sqltest.Boot(t, 1, 1)
+		s, ctx := w.Engines[0].Session(), t.Context()
 		play(t, s, []step{{searchedTable, nil}, {"create index on t using gin (tags)", nil}, {"insert into t (id, tags) values (1, '{1,2}')", nil}})
-		require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { // removes the entry of 1, to see whether it is written again
+		require.NoError(t, w.Clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { // removes the entry of 1, to see whether it is written again
 			schema, err := catalog.Load(ctx, tx, nil)
 			if err != nil {
 				return err
@@ -289,7 +289,7 @@ func TestUpdateWritesOnlyChangedTokens(t *testing.T) {
 // Values that are stored out of line have tokens like others.
 func TestInvertedIndexOfLargeValues(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 2).engines[0].Session()
+		s := sqltest.Boot(t, 1, 2).Engines[0].Session()
 		play(t, s, []step{
 			{"create table t (id int primary key, doc jsonb)", nil},
 			{"insert into t values (1, jsonb_build_object('a', repeat('x', 300000)))", nil},
@@ -304,27 +304,27 @@ func TestInvertedIndexOfLargeValues(t *testing.T) {
 // An inverted index that is created during writes has exactly the entries of the rows.
 func TestInvertedIndexWhileRowsChange(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 3, 2)
-		s := w.engines[0].Session()
+		w := sqltest.Boot(t, 3, 2)
+		s := w.Engines[0].Session()
 		play(t, s, []step{{searchedTable, nil}, {"insert into t (id, tags, n) select i, array[i % 3, 2, i], 1 from generate_series(1, 40) i", nil}})
 		ctx, cancel := context.WithCancel(t.Context())
 		var work sync.WaitGroup
 		defer work.Wait()
 		defer cancel()
-		for i, e := range w.engines[1:] {
+		for i, e := range w.Engines[1:] {
 			d := newDocumentSource(t, uint64(i))
 			work.Go(func() {
 				for s := e.Session(); ctx.Err() == nil; {
 					_, err := s.Run(ctx, d.change())
 					code := sqlstate.Of(err)
 					assert.True(t, err == nil || ctx.Err() != nil || code == sqlstate.UniqueViolation || code == sqlstate.SerializationFailure, "%v", err)
-					pause(d.Rand)
+					sqltest.Pause(d.Rand)
 				}
 			})
 		}
 		for range 5 {
 			play(t, s, []step{{"create index x on t using gin (doc, tags, words)", nil}})
-			w.kept(t)
+			w.CheckKeys(t)
 			play(t, s, []step{{"drop index x", nil}})
 		}
 	})
@@ -333,11 +333,11 @@ func TestInvertedIndexWhileRowsChange(t *testing.T) {
 // An index of an earlier version has no entries. No query reads it until REINDEX has built it.
 func TestInvertedIndexWithoutEntries(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 1, 2)
-		s, ctx := w.engines[0].Session(), t.Context()
+		w := sqltest.Boot(t, 1, 2)
+		s, ctx := w.Engines[0].Session(), t.Context()
 		play(t, s, []step{{searchedTable, nil}})
 		addIndex := func(name string, column int) {
-			require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
+			require.NoError(t, w.Clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 				schema, err := catalog.Load(ctx, tx, nil)
 				if err != nil {
 					return err
@@ -352,19 +352,29 @@ func TestInvertedIndexWithoutEntries(t *testing.T) {
 		addIndex("y", 2)
 		const find = "select id from t where tags @> '{2}'"
 		play(t, s, []step{{`insert into t values (1, '[7]', '{1,2}')`, nil}, {find, []string{"1"}}})
-		require.Equal(t, 1, w.kept(t))
+		require.Equal(t, 1, w.CheckKeys(t))
 		play(t, s, []step{
 			{"begin read only", nil}, {"reindex index y", []string{"!25006"}}, {"rollback", nil},
 			{"begin", nil}, {"reindex index y", nil}, {find, []string{"1"}}, {"rollback", nil},
 			{"reindex index x", nil},
 		})
-		require.Equal(t, 2, w.kept(t))
-		require.NotContains(t, said(t, s, "explain "+find), "index")
+		require.Equal(t, 2, w.CheckKeys(t))
+		require.NotContains(t, sqltest.FirstColumn(t, s, "explain "+find), "index")
 		play(t, s, []step{{"reindex table t", nil}})
-		require.Equal(t, 4, w.kept(t))
+		require.Equal(t, 4, w.CheckKeys(t))
 		require.Equal(t, 1, rowsSearched(t, s, find))
 		addIndex("z", 3)
-		require.NoError(t, w.engines[0].BeginMove(ctx, "t", w.Node(1).Epoch()))
+		require.NoError(t, w.Clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { // as a session that then fails
+			schema, err := catalog.Load(ctx, tx, nil)
+			if err != nil {
+				return err
+			}
+			build, err := schema.BeginBuild(tx, 1, w.Node(1).Epoch())
+			if err == nil {
+				_, err = schema.BeginMove(tx, schema.Table("t"), schema.Table("t"), build)
+			}
+			return err
+		}))
 		play(t, s, []step{{"reindex index z", []string{"!55006"}}})
 	})
 }
@@ -372,7 +382,7 @@ func TestInvertedIndexWithoutEntries(t *testing.T) {
 // Each operator class reads rows in proportion to the result, also from another node.
 func TestOperatorClassesReadFewRows(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		sessions := boot(t, 2, 2).sessions(t)
+		sessions := sqltest.Boot(t, 2, 2).Sessions(t)
 		for _, sql := range []string{
 			"create extension pg_trgm", "create extension hstore", "create extension ltree", "create extension btree_gin", "create extension citext",
 			"create table t (id int primary key, n int, name varchar(20), nick citext, doc jsonb, more hstore, path ltree, net inet)",

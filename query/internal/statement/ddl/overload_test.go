@@ -1,4 +1,4 @@
-package query_test
+package ddl_test
 
 import (
 	"fmt"
@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -47,10 +48,10 @@ const (
 // A role must not make the views and tables of others call its code, by an overload that suits their arguments better.
 func TestOverloadCannotCaptureStoredCalls(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 1).engines[0]
-		s := logIn(t, e, "admin")
+		e := sqltest.Boot(t, 1, 1).Engines[0]
+		s := sqltest.LogIn(t, e, "admin")
 		play(t, s, append([]step{{"create user app", nil}, {"grant create on schema public to app", nil}}, storedCallers...))
-		play(t, logIn(t, e, "app"), []step{{betterOverload, nil}, {ambiguousOverload, nil}})
+		play(t, sqltest.LogIn(t, e, "app"), []step{{betterOverload, nil}, {ambiguousOverload, nil}})
 		play(t, s, callersKeepMeaning)
 	})
 }
@@ -60,8 +61,8 @@ func TestCallsByNameKeepTheirMeaning(t *testing.T) {
 	for _, raiseFirst := range []bool{false, true} {
 		t.Run(fmt.Sprint("raiseFirst=", raiseFirst), func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
-				w := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = 3 })
-				s := w.engines[0].Session()
+				w := sqltest.BootWith(t, 1, 1, func(o *cluster.Options) { o.Format = 3 })
+				s := w.Engines[0].Session()
 				defer s.Close(t.Context())
 				play(t, s, storedCallers)
 				removeCasts(t, w)
@@ -71,7 +72,7 @@ func TestCallsByNameKeepTheirMeaning(t *testing.T) {
 					play(t, s, callersKeepMeaning)
 					require.Empty(t, storedSQL(t, w, `"#`), "older nodes would ignore pins")
 				}
-				w.raiseFormat(t, meta.FormatPinnedCalls)
+				w.RaiseFormat(t, meta.FormatPinnedCalls)
 				if play(t, s, []step{{ambiguousOverload, nil}}); raiseFirst {
 					play(t, s, []step{{betterOverload, nil}})
 				}
@@ -83,7 +84,7 @@ func TestCallsByNameKeepTheirMeaning(t *testing.T) {
 }
 
 // removeCasts gives the storedCallers the text that 0.3.0 has for them.
-func removeCasts(t *testing.T, w *testCluster) {
+func removeCasts(t *testing.T, w *sqltest.Cluster) {
 	changeCatalog(t, w, func(tx *txn.Tx, schema *catalog.Schema) error {
 		_, err := schema.RewriteSQL(tx, func(string) bool { return true }, func(p catalog.StoredSQL) string { return strings.ReplaceAll(p.Text, "::numeric", "") })
 		return err
@@ -91,7 +92,7 @@ func removeCasts(t *testing.T, w *testCluster) {
 }
 
 // storedSQL returns the stored SQL that has a string.
-func storedSQL(t *testing.T, w *testCluster, part string) (list []catalog.StoredSQL) {
+func storedSQL(t *testing.T, w *sqltest.Cluster, part string) (list []catalog.StoredSQL) {
 	changeCatalog(t, w, func(_ *txn.Tx, schema *catalog.Schema) error {
 		list = schema.FindSQL(func(sql string) bool { return strings.Contains(sql, part) })
 		return nil
@@ -100,7 +101,7 @@ func storedSQL(t *testing.T, w *testCluster, part string) (list []catalog.Stored
 }
 
 // changeCatalog calls change with the first database, and waits until the leases of its earlier schema have ended.
-func changeCatalog(t *testing.T, w *testCluster, change func(*txn.Tx, *catalog.Schema) error) {
+func changeCatalog(t *testing.T, w *sqltest.Cluster, change func(*txn.Tx, *catalog.Schema) error) {
 	c, err := txn.NewClient(w.Node(1), w.Participants[0], txn.ClientOptions{Level: txn.Serializable})
 	require.NoError(t, err)
 	require.NoError(t, c.Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
@@ -115,7 +116,7 @@ func changeCatalog(t *testing.T, w *testCluster, change func(*txn.Tx, *catalog.S
 
 // A new overload in the body of a function must not change what an index has stored.
 func TestOverloadCannotChangeIndexEntries(t *testing.T) {
-	playAlone(t, []step{
+	sqltest.PlayAlone(t, []step{
 		{"create function f(numeric) returns int language sql immutable as 'select 1'", nil},
 		{"create function outside(n int) returns int language sql immutable as 'select f(n)'", nil},
 		{"create table t (a int check (outside(a) = 1))", nil}, {"create index x on t (outside(a))", nil},
@@ -126,7 +127,7 @@ func TestOverloadCannotChangeIndexEntries(t *testing.T) {
 
 // Nor must one that fits better than a built-in function or operator. If the body cannot be inspected, the index keeps its functions.
 func TestOverloadOfBuiltInCannotChangeIndexEntries(t *testing.T) {
-	playAlone(t, []step{
+	sqltest.PlayAlone(t, []step{
 		{"create function inlined(varchar) returns text language sql immutable as 'select lower($1)'", nil},
 		{"create function called(varchar) returns text language plpgsql immutable as $$ begin return nullif(upper($1), 'B'::varchar); end $$", nil},
 		{"create function same(text, varchar) returns boolean language sql immutable as 'select true'", nil},
@@ -141,7 +142,7 @@ func TestOverloadOfBuiltInCannotChangeIndexEntries(t *testing.T) {
 
 // Binding a view takes hundreds of allocations. CREATE FUNCTION must not take one for each view, even if all call its name.
 func TestOverloadDoesNotBindViews(t *testing.T) {
-	s := boot(t, 1, 1).engines[0].Session()
+	s := sqltest.Boot(t, 1, 1).Engines[0].Session()
 	defer s.Close(t.Context())
 	run(t, s, "create function f(numeric) returns int language sql as 'select 1'")
 	views := 0

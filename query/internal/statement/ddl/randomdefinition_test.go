@@ -1,4 +1,4 @@
-package query_test
+package ddl_test
 
 import (
 	"fmt"
@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -92,7 +93,7 @@ var definitionKinds = []definitionKind{
 // A definition computes what its expression does in a query, and so does one that is restored from the catalog's text.
 func TestRandomDefinitions(t *testing.T) {
 	t.Parallel()
-	checkRandomDefinitions(t, rounds(slowtest.Rounds(110, 220), 3_000))
+	checkRandomDefinitions(t, sqltest.Rounds(slowtest.Rounds(110, 220), 3_000))
 }
 
 // The catalog's text of a definition has the meaning of the original for PostgreSQL too.
@@ -100,7 +101,7 @@ func TestRandomDefinitionsRestoreInPostgreSQL(t *testing.T) {
 	slowtest.MarkLong(t)
 	t.Parallel()
 	ask := postgres.Need(t, "jit=off").Ask(t)
-	script, restored := checkRandomDefinitions(t, rounds(110, 1_500))
+	script, restored := checkRandomDefinitions(t, sqltest.Rounds(110, 1_500))
 	var ends []int
 	for _, pair := range restored {
 		for _, statements := range pair {
@@ -126,7 +127,7 @@ func TestRandomDefinitionsRestoreInPostgreSQL(t *testing.T) {
 func checkRandomDefinitions(t *testing.T, n int) (setup []string, restored [][2]string) {
 	t.Logf("seed %d (PHANTOM_SEED)", harness.Seed())
 	rng := rand.New(rand.NewPCG(harness.Seed(), 0))
-	s := boot(t, 1, 0).sessions(t)[0]
+	s := sqltest.Boot(t, 1, 0).Sessions(t)[0]
 	setup = append(operandTable(rng),
 		"create function skip_row() returns trigger language plpgsql as 'begin return null; end'",
 		`create function accepts(statement text) returns boolean language plpgsql as

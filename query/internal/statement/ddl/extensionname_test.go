@@ -1,15 +1,16 @@
-package query_test
+package ddl_test
 
 import (
 	"testing"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
 // Definitions that call a built-in function of an extension keep it when a user's function takes its name.
 func TestStoredCallsOfExtensionAreNotHidden(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		play(t, boot(t, 1, 0).sessions(t)[0], []step{
+		play(t, sqltest.Boot(t, 1, 0).Sessions(t)[0], []step{
 			{"create schema extensions", nil},
 			{"create function size(t text) returns int immutable language sql as $$ select length(extensions.digest(t, 'md5')) $$", nil},
 			{"create domain hashed as text check (length(digest(value, 'md5')) = 16)", nil},

@@ -1,4 +1,4 @@
-package query_test
+package ddl_test
 
 import (
 	"math/rand/v2"

@@ -17,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -59,10 +60,10 @@ func tryEnter(t *testing.T, e *query.Engine, name string) (*databaseSession, err
 func TestDatabasesAreIsolated(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 2, 0)
-		shop, test := enter(t, w.engines[0], "shop"), enter(t, w.engines[1], "test")
+		shop, test := enter(t, w.Engines[0], "shop"), enter(t, w.Engines[1], "test")
 		require.Len(t, shop.notices, 1)
 		require.Contains(t, shop.notices[0], `database "shop" does not exist; it will be created`)
-		early := enter(t, w.engines[1], "shop")
+		early := enter(t, w.Engines[1], "shop")
 		play(t, shop.Session, []step{
 			{"select * from users", []string{"!42P01"}},
 			{"drop table if exists users", nil}, {"drop table users", []string{"!42P01"}}, {"truncate users", []string{"!42P01"}},
@@ -78,21 +79,21 @@ func TestDatabasesAreIsolated(t *testing.T) {
 			{"begin", nil}, {"declare c cursor for select * from users order by 1", nil}, {"fetch 1 from c", []string{"x"}}, {"commit", nil},
 		})
 		play(t, early.Session, []step{{"select * from users", []string{"1|ann"}}})
-		play(t, enter(t, w.engines[1], "shop").Session, []step{
+		play(t, enter(t, w.Engines[1], "shop").Session, []step{
 			{"select * from users", []string{"1|ann"}}, {"select name from shop.public.users", []string{"ann"}},
 			{"select * from test.public.users", []string{"!0A000"}}, {"delete from test.public.users", []string{"!0A000"}}, {"drop table test.public.users", []string{"!0A000"}},
 			{"select datname from pg_database order by 1", []string{"phantom", "postgres", "shop", "test"}},
 		})
 		play(t, test.Session, []step{{"drop table users", nil}, {"select * from users", []string{"!42P01"}}})
 		play(t, shop.Session, []step{{"select * from users", []string{"1|ann"}}})
-		play(t, w.engines[0].Session(), []step{{"select * from users", []string{"!42P01"}}, {"select current_database()", []string{"phantom"}}})
+		play(t, w.Engines[0].Session(), []step{{"select * from users", []string{"!42P01"}}, {"select current_database()", []string{"phantom"}}})
 	})
 }
 
 func TestCreateAndDropDatabase(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 2, 0)
-		s := enter(t, w.engines[0], "postgres")
+		s := enter(t, w.Engines[0], "postgres")
 		require.Empty(t, s.notices)
 		play(t, s.Session, []step{
 			{"create database shop owner ann encoding 'utf8' template template0", nil}, {"create database shop", []string{"!42P04"}},
@@ -104,8 +105,8 @@ func TestCreateAndDropDatabase(t *testing.T) {
 			{"begin", nil}, {"create database x", []string{"!25001"}}, {"rollback", nil},
 		})
 		require.Contains(t, s.notices, `database "nix" does not exist, skipping`)
-		require.Empty(t, enter(t, w.engines[1], strings.Repeat("n", 70)).notices, "names are cut off alike wherever they come from")
-		other := enter(t, w.engines[1], "shop")
+		require.Empty(t, enter(t, w.Engines[1], strings.Repeat("n", 70)).notices, "names are cut off alike wherever they come from")
+		other := enter(t, w.Engines[1], "shop")
 		require.Empty(t, other.notices)
 		play(t, other.Session, []step{{"create table t (a int primary key)", nil}, {"insert into t select * from generate_series(1, 1500)", nil}, {"drop database shop", []string{"!55006"}}})
 		play(t, s.Session, []step{{"drop database shop", []string{"!55006"}}, {"alter database shop rename to store", []string{"!55006"}}})
@@ -123,7 +124,7 @@ func TestCreateAndDropDatabase(t *testing.T) {
 
 		// A new database of the same name has nothing of the dropped one.
 		play(t, s.Session, []step{{"create database shop", nil}})
-		play(t, enter(t, w.engines[1], "shop").Session, []step{{"select * from t", []string{"!42P01"}}, {"create table t (a int)", nil}, {"select * from t", nil}})
+		play(t, enter(t, w.Engines[1], "shop").Session, []step{{"select * from t", []string{"!42P01"}}, {"create table t (a int)", nil}, {"select * from t", nil}})
 		require.Equal(t, 0, rowsLeft(t, w))
 	})
 }
@@ -131,7 +132,7 @@ func TestCreateAndDropDatabase(t *testing.T) {
 // rowsLeft is how many keys of rows there are in the cluster.
 func rowsLeft(t *testing.T, w *testCluster) (n int) {
 	t.Helper()
-	require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
+	require.NoError(t, w.Clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 		rows, err := tx.Scan(t.Context(), catalog.Prefix, "\xff", 0)
 		n = len(rows)
 		return err
@@ -146,7 +147,7 @@ func TestConcurrentCreateDatabase(t *testing.T) {
 		var work sync.WaitGroup
 		for i := range 8 {
 			work.Go(func() {
-				s, e := w.engines[i%2].Session(), w.engines[(i+1)%2]
+				s, e := w.Engines[i%2].Session(), w.Engines[(i+1)%2]
 				for j := range 3 {
 					name := fmt.Sprintf("d%d_%d", i, j)
 					_, err := s.Run(t.Context(), "create database "+name)
@@ -166,7 +167,7 @@ func TestConcurrentCreateDatabase(t *testing.T) {
 			})
 		}
 		work.Wait()
-		play(t, w.engines[0].Session(), []step{{"select count(*), count(distinct oid) from pg_database where datname like 'd%0'", []string{"8|8"}}, {"select count(*) from pg_database", []string{"10"}}})
+		play(t, w.Engines[0].Session(), []step{{"select count(*), count(distinct oid) from pg_database where datname like 'd%0'", []string{"8|8"}}, {"select count(*) from pg_database", []string{"10"}}})
 	})
 }
 
@@ -174,13 +175,13 @@ func TestConcurrentCreateDatabase(t *testing.T) {
 func TestIdleDatabases(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 2, 0)
-		shop, other := enter(t, w.engines[0], "shop"), enter(t, w.engines[1], "shop")
+		shop, other := enter(t, w.Engines[0], "shop"), enter(t, w.Engines[1], "shop")
 		play(t, shop.Session, []step{{"create table t (a int)", nil}, {"insert into t values (1)", nil}, {"select * from t", []string{"1"}}})
 		shop.Close(t.Context())
 		for i := range 200 {
-			enter(t, w.engines[0], fmt.Sprint("test", i)).Close(t.Context())
+			enter(t, w.Engines[0], fmt.Sprint("test", i)).Close(t.Context())
 		}
-		require.Less(t, w.engines[0].Opened(), 100)
+		require.Less(t, w.Engines[0].Opened(), 100)
 		for i := range 5 {
 			for range 3 {
 				play(t, shop.Session, []step{{"select count(*) from t", []string{"1"}}})
@@ -199,11 +200,11 @@ func TestClosedSessionsAreReleased(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 0)
 		for _, name := range []string{"phantom", "postgres", "shop"} {
-			g := enter(t, w.engines[0], name)
+			g := enter(t, w.Engines[0], name)
 			play(t, g.Session, []step{{"select 1", []string{"1"}}})
 			g.Close(t.Context())
 		}
-		require.Zero(t, w.engines[0].SessionCount())
+		require.Zero(t, w.Engines[0].SessionCount())
 	})
 }
 
@@ -214,7 +215,7 @@ func TestTransactionOlderThanItsDatabase(t *testing.T) {
 		w := boot(t, 1, 0)
 		for i := range 4 { // the first time the transaction may restart, when the first shard is created
 			name := fmt.Sprint("shop", i)
-			old, s := enter(t, w.engines[0], name), enter(t, w.engines[0], name)
+			old, s := enter(t, w.Engines[0], name), enter(t, w.Engines[0], name)
 			play(t, old.Session, []step{{"begin read only", nil}})
 			play(t, s.Session, []step{{"create table t (a int)", nil}})
 			if _, err := old.Run(t.Context(), "select * from t"); err != nil {
@@ -229,36 +230,36 @@ func TestTransactionOlderThanItsDatabase(t *testing.T) {
 func TestConnectBeforeNodeKnowsFormat(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWith(t, 1, 0, func(o *cluster.Options) { o.Format = meta.FirstFormat })
-		play(t, enter(t, w.engines[0], "shop").Session, []step{{"create table t (a int)", nil}})
-		require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
+		play(t, enter(t, w.Engines[0], "shop").Session, []step{{"create table t (a int)", nil}})
+		require.NoError(t, w.Clients[0].Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
 			d, err := catalog.CreateDirectory(t.Context(), tx)
 			if err == nil {
 				_, _, err = d.Create(t.Context(), tx, catalog.Database{Name: "shop"})
 			}
 			return err
 		}))
-		play(t, enter(t, w.engines[0], "shop").Session, []step{{"select * from t", []string{"!42P01"}}})
-		play(t, enter(t, w.engines[0], "phantom").Session, []step{{"select * from t", nil}})
+		play(t, enter(t, w.Engines[0], "shop").Session, []step{{"select * from t", []string{"!42P01"}}})
+		play(t, enter(t, w.Engines[0], "phantom").Session, []step{{"select * from t", nil}})
 	})
 }
 
 func TestAlterDatabase(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 2, 0)
-		s := enter(t, w.engines[0], "postgres")
+		s := enter(t, w.Engines[0], "postgres")
 		play(t, s.Session, []step{
 			{"create database shop", nil}, {"alter database shop set statement_timeout = '7s'", nil}, {"alter database shop set default_transaction_read_only to on", nil},
 			{"alter database shop set nix = 1", []string{"!42704"}}, {"alter database nix set statement_timeout = 1", []string{"!3D000"}},
 			{"alter database shop owner to bob", nil},
 			{"alter database postgres rename to other", []string{"!0A000"}}, {"alter database shop rename to postgres", []string{"!42P04"}},
 		})
-		in := enter(t, w.engines[1], "shop")
+		in := enter(t, w.Engines[1], "shop")
 		play(t, in.Session, []step{{"show statement_timeout", []string{"7s"}}, {"create table t (a int)", []string{"!25006"}}, {"set statement_timeout = 0", nil}, {"reset all", nil}, {"show statement_timeout", []string{"7s"}}})
 		in.Close(t.Context())
 		play(t, s.Session, []step{{"alter database shop reset default_transaction_read_only", nil}, {"alter database shop rename to store", nil}})
-		in = enter(t, w.engines[1], "store")
+		in = enter(t, w.Engines[1], "store")
 		play(t, in.Session, []step{{"show statement_timeout", []string{"7s"}}, {"create table t (a int)", nil}, {"select current_database()", []string{"store"}}})
-		in = enter(t, w.engines[1], "shop")
+		in = enter(t, w.Engines[1], "shop")
 		play(t, in.Session, []step{{"select * from t", []string{"!42P01"}}, {"show statement_timeout", []string{"0"}}})
 	})
 }
@@ -267,27 +268,27 @@ func TestAlterDatabase(t *testing.T) {
 func TestUnknownDatabases(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 2, 0)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		play(t, s, []step{
 			{"show unknown_databases", nil}, {"create database shop", nil}, {"alter system set unknown_databases = refused", nil},
 			{"show unknown_databases", []string{"refused"}}, {"alter system set unknown_databases = nix", []string{"!22023"}}, {"alter system set work_mem = 1", []string{"!0A000"}},
 		})
-		_, err := tryEnter(t, w.engines[1], "shpo")
+		_, err := tryEnter(t, w.Engines[1], "shpo")
 		var known *sqlstate.Error
 		require.ErrorAs(t, err, &known)
 		require.Equal(t, sqlstate.UndefinedDatabase, known.Code)
 		require.Equal(t, `database "shpo" does not exist`, known.Message)
 		require.Equal(t, `Perhaps you meant "shop".`, known.Hint)
-		enter(t, w.engines[1], "shop")
+		enter(t, w.Engines[1], "shop")
 		play(t, s, []step{{"alter system reset unknown_databases", nil}})
-		enter(t, w.engines[1], "shpo")
+		enter(t, w.Engines[1], "shpo")
 	})
 }
 
 // The first statement in a database that does not exist yet can be about its schema public.
 func TestPublicSchemaOfNewDatabase(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 0).engines[0]
+		e := boot(t, 1, 0).Engines[0]
 		play(t, enter(t, e, "a").Session, []step{
 			{"grant create on schema public to public", nil}, {"create user u", nil}, {"select has_schema_privilege('u', 'public', 'create')", []string{"t"}},
 		})
@@ -300,25 +301,25 @@ func TestPublicSchemaOfNewDatabase(t *testing.T) {
 func TestUpgradedSingleDatabaseCluster(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWith(t, 2, 0, func(o *cluster.Options) { o.Format = meta.FirstFormat })
-		s := enter(t, w.engines[0], "production")
+		s := enter(t, w.Engines[0], "production")
 		play(t, s.Session, []step{
 			{"create table t (a int primary key)", nil}, {"create database test", []string{"!0A000"}}, {"alter system set unknown_databases = refused", []string{"!0A000"}},
 			{"select current_database()", []string{"production"}}, {"select datname from pg_database", []string{"production"}}, {"show unknown_databases", []string{"shared"}},
 		})
-		play(t, enter(t, w.engines[1], "staging").Session, []step{{"select count(*) from t", []string{"0"}}, {"create table u (a int)", nil}, {"drop table u", nil}, {"analyze t", nil}})
+		play(t, enter(t, w.Engines[1], "staging").Session, []step{{"select count(*) from t", []string{"0"}}, {"create table u (a int)", nil}, {"drop table u", nil}, {"analyze t", nil}})
 		require.Empty(t, s.notices)
-		require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
+		require.NoError(t, w.Clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 			rows, err := tx.Scan(t.Context(), catalog.Home, catalog.First.Span().Start, 0)
 			require.Empty(t, rows, "keys that no release before has read")
 			return err
 		}))
 		require.NoError(t, w.Node(1).Raise(t.Context(), 2))
-		for i := range w.engines {
+		for i := range w.Engines {
 			_, err := w.Node(i+1).Await(t.Context(), func(s *meta.State) bool { return s.Format == 2 })
 			require.NoError(t, err)
 		}
 
-		s = enter(t, w.engines[0], "production")
+		s = enter(t, w.Engines[0], "production")
 		require.Len(t, s.notices, 1)
 		require.Contains(t, s.notices[0], `database "production" does not exist, and was never created: this is database "phantom"`)
 		play(t, s.Session, []step{
@@ -327,15 +328,15 @@ func TestUpgradedSingleDatabaseCluster(t *testing.T) {
 			{"drop database staging", []string{"!3D000"}}, {"drop database if exists production", nil}, {"select count(*) from t", []string{"0"}},
 			{"create database staging", []string{"!55000"}}, // its programs would find none of their tables
 		})
-		play(t, enter(t, w.engines[1], "staging").Session, []step{{"select count(*) from t", []string{"0"}}})
+		play(t, enter(t, w.Engines[1], "staging").Session, []step{{"select count(*) from t", []string{"0"}}})
 
 		// The operator renames the database, and refuses other names.
 		play(t, s.Session, []step{{"alter database phantom rename to production", nil}, {"alter system set unknown_databases = created", nil}})
-		s = enter(t, w.engines[1], "production")
+		s = enter(t, w.Engines[1], "production")
 		require.Empty(t, s.notices)
 		play(t, s.Session, []step{{"select count(*) from t", []string{"0"}}})
-		play(t, enter(t, w.engines[1], "staging").Session, []step{{"select * from t", []string{"!42P01"}}})
-		play(t, w.engines[1].Session(), []step{{"select count(*) from t", []string{"0"}}, {"select current_database()", []string{"production"}}})
+		play(t, enter(t, w.Engines[1], "staging").Session, []step{{"select * from t", []string{"!42P01"}}})
+		play(t, w.Engines[1].Session(), []step{{"select count(*) from t", []string{"0"}}, {"select current_database()", []string{"production"}}})
 	})
 }
 
@@ -344,7 +345,7 @@ func TestDatabasesDoNotConflict(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 2, 1)
 		ctx := t.Context()
-		shop, test := enter(t, w.engines[0], "shop"), enter(t, w.engines[1], "test")
+		shop, test := enter(t, w.Engines[0], "shop"), enter(t, w.Engines[1], "test")
 		for _, s := range []*databaseSession{shop, test} {
 			play(t, s.Session, []step{{"create table t (a int primary key, b int)", nil}, {"insert into t values (1, 1)", nil}})
 		}
@@ -369,14 +370,14 @@ func TestDatabasesDoNotConflict(t *testing.T) {
 		require.Zero(t, commits(test))
 
 		// A reader of one database keeps its schema lease while others change.
-		reader := enter(t, w.engines[1], "shop")
+		reader := enter(t, w.Engines[1], "shop")
 		require.Eventually(t, func() bool {
 			play(t, reader.Session, []step{{"select count(*) from t", nil}})
 			return reader.KeepLease()
 		}, time.Minute, time.Millisecond)
 		play(t, test.Session, []step{{"drop table t", nil}, {"create table t (a int)", nil}, {"create database more", nil}})
 		require.True(t, reader.KeepLease())
-		play(t, enter(t, w.engines[0], "shop").Session, []step{{"alter table t add column d int", nil}})
+		play(t, enter(t, w.Engines[0], "shop").Session, []step{{"alter table t add column d int", nil}})
 		require.False(t, reader.KeepLease())
 	})
 }
@@ -385,7 +386,7 @@ func TestDatabasesDoNotConflict(t *testing.T) {
 func TestIDsOfTables(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 0)
-		a, b := enter(t, w.engines[0], "a"), enter(t, w.engines[0], "b")
+		a, b := enter(t, w.Engines[0], "a"), enter(t, w.Engines[0], "b")
 		for i := range 40 {
 			play(t, a.Session, []step{{fmt.Sprintf("create table t%d (k int primary key, v text) shard by range", i), nil}})
 			play(t, b.Session, []step{{fmt.Sprintf("create table t%d (k int primary key)", i), nil}})
@@ -397,7 +398,7 @@ func TestIDsOfTables(t *testing.T) {
 		}
 		play(t, a.Session, []step{{"truncate " + strings.Join(list, ", "), nil}, {"insert into t39 values (2, 'y')", nil}, {"select * from t39", []string{"2|y"}}})
 		play(t, a.Session, []step{{"select count(distinct oid) from pg_class where relkind = 'r' and oid >= 16384", []string{"40"}}})
-		require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
+		require.NoError(t, w.Clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 			d, err := catalog.LoadDirectory(t.Context(), tx, nil)
 			require.NoError(t, err)
 			ids := map[uint32]bool{}
@@ -430,9 +431,9 @@ func TestChangeInDatabaseOfAnotherNode(t *testing.T) {
 		for i, change := range [][]string{
 			{"alter table t add b int"}, {"begin", "alter table t add b int", "commit"}, {"create index x on t (a)"}, {"alter table t rename to u"}, {"truncate t"},
 		} {
-			first, other := enter(t, w.engines[0], fmt.Sprint("shop", i)), enter(t, w.engines[1], fmt.Sprint("shop", i))
-			runEach(t, first.Session, "create table t (a int)", "insert into t values (1)")
-			runEach(t, other.Session, change...)
+			first, other := enter(t, w.Engines[0], fmt.Sprint("shop", i)), enter(t, w.Engines[1], fmt.Sprint("shop", i))
+			sqltest.RunEach(t, first.Session, "create table t (a int)", "insert into t values (1)")
+			sqltest.RunEach(t, other.Session, change...)
 			check := []step{
 				{"select count(b) from t", []string{"0"}}, {"select count(b) from t", []string{"0"}}, {"drop index x", nil}, {"select a from u", []string{"1"}},
 				{"select count(*) from t", []string{"0"}},

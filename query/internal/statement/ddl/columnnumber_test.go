@@ -1,15 +1,16 @@
-package query_test
+package ddl_test
 
 import (
 	"testing"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
 // A UNIQUE constraint that repeats another key of CREATE TABLE gets no index, and so is not dumped.
 func TestRepeatedKeyHasNoIndex(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := sqltest.Boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table t (a int unique, b int unique, primary key (a), unique (b), unique (b, a))", nil},
@@ -21,7 +22,7 @@ func TestRepeatedKeyHasNoIndex(t *testing.T) {
 // The hidden key of a table takes no column number and no name, whether it is last, in the middle or replaced.
 func TestHiddenKeyLeavesNoGap(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := sqltest.Boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		numbers := []step{
 			{"select attnum, attname from pg_attribute where attrelid = 't'::regclass and attnum > 0 order by 1", []string{"1|a", "2|........pg.dropped.2........", "3|rowid"}},

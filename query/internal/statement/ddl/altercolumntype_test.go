@@ -1,15 +1,16 @@
-package query_test
+package ddl_test
 
 import (
 	"testing"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
 // Indexes, constraints and defaults follow a column to its new type.
 func TestDependentsOfRetypedColumn(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := sqltest.Boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table t (a int, b int, c varchar(3))", nil},
@@ -41,7 +42,7 @@ func TestDependentsOfRetypedColumn(t *testing.T) {
 // An expression that only fits the old type keeps the casts that it had implicitly, and an index cannot become mutable.
 func TestRetypedColumnKeepsImplicitCasts(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 1).engines[0].Session()
+		s := sqltest.Boot(t, 1, 1).Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table t (zip varchar(9) check (length(zip) = 5), kind varchar check (kind in ('1', 'b')), n int check (round(n, 1) < 9), at timestamp)", nil},

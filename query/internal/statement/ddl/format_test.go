@@ -1,4 +1,4 @@
-package query_test
+package ddl_test
 
 import (
 	"testing"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
 // What nodes of format 4 would misread or ignore waits until the format is raised.
@@ -30,8 +31,8 @@ func TestDefinitionsWaitForFormat5(t *testing.T) {
 		"create function h(refcursor) returns int return 1", "set session_replication_role = replica",
 	}
 	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWith(t, 1, 2, func(o *cluster.Options) { o.Format = 4 })
-		s := w.engines[0].Session()
+		w := sqltest.BootWith(t, 1, 2, func(o *cluster.Options) { o.Format = 4 })
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		for _, sql := range setup {
 			play(t, s, []step{{sql, nil}})
@@ -40,7 +41,7 @@ func TestDefinitionsWaitForFormat5(t *testing.T) {
 			_, err := s.Run(t.Context(), sql)
 			assert.ErrorContains(t, err, "upgrade", sql)
 		}
-		w.raiseFormat(t, 5)
+		w.RaiseFormat(t, 5)
 		for _, sql := range waiting {
 			play(t, s, []step{{sql, nil}})
 		}
@@ -76,8 +77,8 @@ func TestBoundDefinitionsWaitForTheirFormat(t *testing.T) {
 		"create or replace function plain(n int) returns int language sql immutable as 'select inlined(n)'",
 	}
 	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWith(t, 1, 2, func(o *cluster.Options) { o.Format = 4 })
-		s := w.engines[0].Session()
+		w := sqltest.BootWith(t, 1, 2, func(o *cluster.Options) { o.Format = 4 })
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, append(setup, allowed...))
 		for _, sql := range waiting {
@@ -85,7 +86,7 @@ func TestBoundDefinitionsWaitForTheirFormat(t *testing.T) {
 			assert.ErrorContains(t, err, "upgrade", sql)
 		}
 		play(t, s, []step{{"begin", nil}, {waiting[0], []string{"!0A000"}}, {"rollback", nil}})
-		w.raiseFormat(t, 5)
+		w.RaiseFormat(t, 5)
 		play(t, s, succeeding(waiting...))
 		play(t, s, succeeding("create view by_key_again as select a, b from t group by a"))
 	})

@@ -21,8 +21,8 @@ const (
 // requireStoredRows checks how many rows and index entries all tables have together, after a sweep, and that no load is left.
 func requireStoredRows(t *testing.T, w *testCluster, want int) {
 	t.Helper()
-	play(t, w.engines[0].Session(), []step{{"create table sweep ()", nil}, {"drop table sweep", nil}})
-	require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
+	play(t, w.Engines[0].Session(), []step{{"create table sweep ()", nil}, {"drop table sweep", nil}})
+	require.NoError(t, w.Clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 		rows, err := tx.Scan(t.Context(), catalog.Prefix, catalog.Prefix+"\xff", 0)
 		require.NoError(t, err)
 		require.Equal(t, want, len(rows)) //nolint:testifylint // Len would print all rows
@@ -36,7 +36,7 @@ func requireStoredRows(t *testing.T, w *testCluster, want int) {
 func TestNewTablesAreLoaded(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		for _, sql := range []string{
 			"create table t as " + manyRows, "create temp table t as " + manyRows, "select * into t from (" + manyRows + ") x",
@@ -52,7 +52,7 @@ func TestNewTablesAreLoaded(t *testing.T) {
 			{"create table before as select 't'::regclass::oid o", nil}, {"begin", nil}, {"refresh materialized view t", nil},
 		})
 		require.False(t, s.WroteRows())
-		play(t, w.engines[0].Session(), []step{{countMany, []string{manyCounts}}})
+		play(t, w.Engines[0].Session(), []step{{countMany, []string{manyCounts}}})
 		play(t, s, []step{
 			{"commit", nil}, {countMany, []string{manyCounts}}, {"select b from t where a = 17", []string{"7"}},
 			{"select o = 't'::regclass::oid from before", []string{"t"}}, {"insert into t values (0)", []string{"!42809"}},
@@ -66,7 +66,7 @@ func TestLoadedTableInItsTransaction(t *testing.T) {
 	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		for sql, stored := range map[string]int{
 			"delete from t where b = 0": 4050, "truncate t": 0, "drop table t": 0, "alter table t add primary key (a)": 4500,
@@ -86,7 +86,7 @@ func TestLoadedTableInItsTransaction(t *testing.T) {
 func TestFailedLoadOfNewTableLeavesNothing(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
-		s, other := w.engines[0].Session(), w.engines[0].Session()
+		s, other := w.Engines[0].Session(), w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create table m (n int)", nil}, {"insert into m values (5000)", nil},
@@ -105,10 +105,10 @@ func TestFailedLoadOfNewTableLeavesNothing(t *testing.T) {
 func TestExpiredLoadOfNewTableDoesNotCommit(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 2)
-		s := w.engines[0].Session()
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{{"begin", nil}, {"create table t as " + manyRows, nil}})
-		require.NoError(t, w.clients[0].Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
+		require.NoError(t, w.Clients[0].Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
 			loads, err := catalog.Remnants(t.Context(), tx)
 			require.NoError(t, err)
 			require.Len(t, loads, 1)
@@ -122,7 +122,7 @@ func TestExpiredLoadOfNewTableDoesNotCommit(t *testing.T) {
 // A new table does not make concurrent transactions fail, and keeps the rows that its own query has inserted.
 func TestLoadOfNewTableAmongOtherWrites(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 2).engines[0]
+		e := boot(t, 1, 2).Engines[0]
 		s, other := e.Session(), e.Session()
 		defer s.Close(t.Context())
 		play(t, other, []step{{"create table m (n int)", nil}, {"begin", nil}, {"insert into m values (1)", nil}})

@@ -1,4 +1,4 @@
-package query_test
+package ddl_test
 
 import (
 	"strings"
@@ -7,12 +7,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
 // FOR UPDATE of a view locks the rows of its table, or is refused.
 func TestLocksThroughViews(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 0).engines[0]
+		e := sqltest.Boot(t, 1, 0).Engines[0]
 		a, b := e.Session(), e.Session()
 		play(t, a, []step{
 			{"create table t (id int primary key, n int)", nil}, {"insert into t values (1, 1), (2, 2)", nil},
@@ -28,7 +29,7 @@ func TestLocksThroughViews(t *testing.T) {
 // A comparison passes a security barrier, so that the key applies.
 func TestKeyAppliesBehindBarrier(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := boot(t, 1, 0).engines[0].Session()
+		s := sqltest.Boot(t, 1, 0).Engines[0].Session()
 		run(t, s, "create table t (id int primary key, n int)")
 		run(t, s, "create view v with (security_barrier) as select * from t where n > 0")
 		r, err := s.Run(t.Context(), "explain select * from v where id = 77 and 88 / n = 1")

@@ -1,10 +1,9 @@
-package query_test
+package ddl_test
 
 import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -19,83 +18,15 @@ import (
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// kept returns the number of keys of all tables. It fails the test unless all indexes match the rows.
-func (w *testCluster) kept(t testing.TB) (keys int) {
-	t.Helper()
-	return w.keptOutside(t, nil)
-}
-
-// keptOutside is kept for the keys that are in none of some spans.
-func (w *testCluster) keptOutside(t testing.TB, ignored []meta.Span) (keys int) {
-	t.Helper()
-	ctx := t.Context()
-	var wrong map[string]int // how many entries are missing, or belong to no row
-	err := w.clients[0].Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
-		wrong = map[string]int{}
-		if err := eachRow(ctx, tx, func(table *catalog.Table, values []value.Value) error {
-			list, err := query.Entries(ctx, tx, table, values)
-			for _, e := range list {
-				if e.Key != "" {
-					wrong[e.Key]--
-				}
-			}
-			return err
-		}); err != nil {
-			return err
-		}
-		all, err := tx.Scan(ctx, catalog.Prefix, "\x03", 0)
-		all = slices.DeleteFunc(all, func(r txn.Row) bool {
-			return slices.ContainsFunc(ignored, func(s meta.Span) bool { return s.Contains(r.Key) })
-		})
-		for _, r := range all {
-			if wrong[r.Key]++; wrong[r.Key] == 0 {
-				delete(wrong, r.Key)
-			}
-		}
-		keys = len(all)
-		return err
-	})
-	require.NoError(t, err)
-	require.Empty(t, wrong)
-	return keys
-}
-
-// eachRow calls visit for all rows of all tables.
-func eachRow(ctx context.Context, tx *txn.Tx, visit func(table *catalog.Table, values []value.Value) error) error {
-	schema, err := catalog.Load(ctx, tx, nil)
-	if err != nil {
-		return err
-	}
-	for table := range schema.AllTables() {
-		for bucket := range table.Group.Buckets {
-			start, end := table.Span(bucket)
-			rows, err := tx.Scan(ctx, start, end, 0)
-			if err != nil {
-				return err
-			}
-			for _, r := range rows {
-				values := make([]value.Value, len(table.Columns))
-				if err := table.Decode(r.Key, string(r.Value), values); err != nil {
-					return err
-				}
-				if err := visit(table, values); err != nil {
-					return err
-				}
-			}
-		}
-	}
-	return nil
-}
-
 func TestIndexes(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 3, 4)
-		s := w.engines[0].Session()
+		w := sqltest.Boot(t, 3, 4)
+		s := w.Engines[0].Session()
 		run(t, s, "set statement_forwarding = off") // or node 2 could have a lease of the schema, which the drop at the end does not revoke
 		var values []string
 		for i := range 700 {
@@ -112,7 +43,7 @@ func TestIndexes(t *testing.T) {
 			{"insert into t values (1000, 0, 'x5') on conflict (c) do update set a = 1001 returning a", []string{"1001"}},
 			{"delete from t where a < 350", nil},
 		})
-		require.Equal(t, 4*351, w.kept(t))
+		require.Equal(t, 4*351, w.CheckKeys(t))
 		_, err := s.Run(t.Context(), "create unique index on t (b, c, a, b)")
 		require.NoError(t, err)
 		var known *sqlstate.Error
@@ -129,33 +60,33 @@ func TestIndexes(t *testing.T) {
 			{"drop index v, u", nil}, {"begin", nil}, {"create index concurrently on t (c)", []string{"!25001"}}, {"rollback", nil},
 			{"drop index t_b_idx", nil}, {"drop index t_b_c_a_b1_idx", nil},
 		})
-		require.Equal(t, 351, w.kept(t))
+		require.Equal(t, 351, w.CheckKeys(t))
 		play(t, s, []step{{"create index on t (c)", nil}, {"truncate t", nil}, {"select count(*) from t", []string{"0"}}})
-		require.Zero(t, w.kept(t))
+		require.Zero(t, w.CheckKeys(t))
 		play(t, s, []step{{"insert into t values (1, 2, 'x')", nil}})
 		ctx := t.Context()
-		require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
+		require.NoError(t, w.Clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 			schema, err := catalog.Load(ctx, tx, nil)
 			if err == nil {
 				_, err = schema.Drop(tx, schema.Table("t"))
 			}
 			return err // the node fails here, before it has removed the rows
 		}))
-		play(t, w.engines[1].Session(), []step{{"select 1 from t", []string{"!42P01"}}, {"create table t (a int)", nil}, {"select 1 from t", []string{}}})
-		require.Zero(t, w.kept(t))
+		play(t, w.Engines[1].Session(), []step{{"select 1 from t", []string{"!42P01"}}, {"create table t (a int)", nil}, {"select 1 from t", []string{}}})
+		require.Zero(t, w.CheckKeys(t))
 	})
 }
 
 // Existing rows have an added column's default at that time, also when read by column.
 func TestAddedColumns(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 1, 1)
-		play(t, w.engines[0].Session(), []step{
+		w := sqltest.Boot(t, 1, 1)
+		play(t, w.Engines[0].Session(), []step{
 			{"create table t (a int primary key)", nil}, {"insert into t values (1)", nil}, {"alter table t add b int default 5, add c text, add d text default 'x'", nil},
 			{"alter table t alter b set default 6", nil}, {"insert into t (a, d) values (2, null)", nil}, {"select * from t order by a", []string{"1|5|NULL|x", "2|6|NULL|NULL"}},
 		})
 		ctx := t.Context()
-		require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
+		require.NoError(t, w.Clients[0].Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
 			schema, err := catalog.Load(ctx, tx, nil)
 			require.NoError(t, err)
 			table := schema.Table("t")
@@ -179,8 +110,8 @@ func TestAddedColumns(t *testing.T) {
 // any isolation level. New tables do not affect it.
 func TestIndexesAndOldSchemas(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWithoutTableLocks(t, 1, 2)
-		s, other := w.engines[0].Session(), w.engines[0].Session()
+		w := sqltest.BootWithoutTableLocks(t, 1, 2)
+		s, other := w.Engines[0].Session(), w.Engines[0].Session()
 		play(t, s, []step{{"create table t (a int primary key, b int)", nil}})
 		for _, level := range []string{"repeatable read", "serializable"} {
 			play(t, s, []step{{"begin isolation level " + level, nil}, {"insert into t values (1, 1)", nil}})
@@ -197,11 +128,11 @@ func TestIndexesAndOldSchemas(t *testing.T) {
 // the entry of the other.
 func TestFillingIndex(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 1, 2)
-		s := w.engines[0].Session()
+		w := sqltest.Boot(t, 1, 2)
+		s := w.Engines[0].Session()
 		play(t, s, []step{{"create table t (a int primary key, b int, c int)", nil}, {"insert into t values (1, 7, 0), (2, 7, 0)", nil}})
 		ctx := t.Context()
-		require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
+		require.NoError(t, w.Clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 			schema, err := catalog.Load(ctx, tx, nil)
 			if err != nil {
 				return err
@@ -218,9 +149,9 @@ func TestFillingIndex(t *testing.T) {
 			{"select (select a from t x where x.b = t.b) from t", []string{"!21000"}}, // and not just one of the duplicates
 			{"delete from t where a = 2", nil},
 		})
-		require.Equal(t, 2, w.kept(t))
+		require.Equal(t, 2, w.CheckKeys(t))
 		play(t, s, []step{{"drop index x", nil}})
-		require.Equal(t, 1, w.kept(t))
+		require.Equal(t, 1, w.CheckKeys(t))
 	})
 }
 
@@ -228,11 +159,11 @@ func TestFillingIndex(t *testing.T) {
 // statements report that it is unfinished.
 func TestUnfinishedIndex(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 1, 2)
-		s, ctx := w.engines[0].Session(), t.Context()
+		w := sqltest.Boot(t, 1, 2)
+		s, ctx := w.Engines[0].Session(), t.Context()
 		play(t, s, []step{{"create table t (a int primary key, b int, c int)", nil}, {"insert into t values (1, 7, 1), (2, 7, 2)", nil}})
 		change := func(fn func(schema *catalog.Schema, tx *txn.Tx) error) {
-			require.NoError(t, w.clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
+			require.NoError(t, w.Clients[0].Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error {
 				schema, err := catalog.Load(ctx, tx, nil)
 				if err != nil {
 					return err
@@ -268,22 +199,22 @@ func TestUnfinishedIndex(t *testing.T) {
 				return nil
 			})
 		}
-		require.Equal(t, 8, w.kept(t))
+		require.Equal(t, 8, w.CheckKeys(t))
 	})
 }
 
 // An index that is created during writes has exactly the entries of the rows, at every isolation level.
 func TestIndexesWhileRowsChange(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 3, 2)
-		s := w.engines[0].Session()
+		w := sqltest.Boot(t, 3, 2)
+		s := w.Engines[0].Session()
 		play(t, s, []step{{"create table t (a int primary key, b int, c int)", nil}, {"insert into t select x * 10 + y, x * 10 + y, 0 from (values (0), (1), (2), (3), (4)) p (x), (values (0), (1), (2), (3), (4), (5)) q (y)", nil}})
 		seed := harness.Seed()
 		t.Logf("seed %d (PHANTOM_SEED)", seed)
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		var work sync.WaitGroup
-		for i, e := range w.engines {
+		for i, e := range w.Engines {
 			work.Go(func() {
 				rng := rand.New(rand.NewPCG(seed, uint64(i)))
 				for ctx.Err() == nil && assert.NoError(t, disturb(ctx, e.Session(), rng, i == 0)) {
@@ -295,23 +226,23 @@ func TestIndexesWhileRowsChange(t *testing.T) {
 		createUnique := func(e *query.Engine, sql string) {
 			if _, err := e.Session().Run(t.Context(), sql); err != nil {
 				require.Equal(t, sqlstate.UniqueViolation, sqlstate.Of(err), "%v", err)
-				table := w.table(t, "t")
+				table := w.Table(t, "t")
 				for bucket := range table.Group.Buckets {
 					start, end := table.IndexSpan(bucket, table.LastIndex)
 					abandoned = append(abandoned, meta.Span{Start: start, End: end})
 				}
 			}
 		}
-		for range rounds(slowtest.Rounds(1, 3), 8) {
+		for range sqltest.Rounds(slowtest.Rounds(1, 3), 8) {
 			play(t, s, []step{{"create index x on t (c)", nil}})
-			createUnique(w.engines[1], "create unique index y on t (b)")
-			createUnique(w.engines[2], "create unique index z on t ((b / 2)) where c % 3 = 0")
-			w.keptOutside(t, abandoned)
+			createUnique(w.Engines[1], "create unique index y on t (b)")
+			createUnique(w.Engines[2], "create unique index z on t ((b / 2)) where c % 3 = 0")
+			w.CheckKeysOutside(t, abandoned)
 			play(t, s, []step{{"drop index x", nil}, {"drop index if exists y", nil}, {"drop index if exists z", nil}})
 		}
 		cancel()
 		work.Wait()
-		w.keptOutside(t, abandoned)
+		w.CheckKeysOutside(t, abandoned)
 	})
 }
 
@@ -345,16 +276,16 @@ func disturb(ctx context.Context, s *query.Session, rng *rand.Rand, snapshot boo
 // An index can be created on a table whose rows change all the time.
 func TestIndexOfBusyTable(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 1, 2)
+		w := sqltest.Boot(t, 1, 2)
 		const rows = 2_000
-		play(t, w.engines[0].Session(), []step{
+		play(t, w.Engines[0].Session(), []step{
 			{"create table t (a int primary key, b int, c int)", nil}, {fmt.Sprintf("insert into t select x, x, 0 from generate_series(1, %d) x", rows), nil},
 		})
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		var work sync.WaitGroup
 		for i := range 3 {
-			rng, s := rand.New(rand.NewPCG(harness.Seed(), uint64(i))), w.engines[0].Session()
+			rng, s := rand.New(rand.NewPCG(harness.Seed(), uint64(i))), w.Engines[0].Session()
 			work.Go(func() {
 				for n := 0; ctx.Err() == nil && assert.Less(t, n, 3_000, "writers starve CREATE INDEX"); n++ {
 					_, err := s.Run(ctx, fmt.Sprintf("update t set c = c + 1 where a = %d", 1+rng.IntN(rows)))
@@ -363,11 +294,11 @@ func TestIndexOfBusyTable(t *testing.T) {
 			})
 		}
 		for _, sql := range []string{"create unique index x on t (b)", "create index y on t (c)"} {
-			_, err := w.engines[0].Session().Run(t.Context(), sql)
+			_, err := w.Engines[0].Session().Run(t.Context(), sql)
 			require.NoError(t, err)
 		}
 		cancel()
 		work.Wait()
-		w.kept(t)
+		w.CheckKeys(t)
 	})
 }
