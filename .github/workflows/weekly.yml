@@ -339,7 +339,7 @@ jobs:
           go-version: '1.26.x'
           check-latest: true
           cache: false
-      - run: .ci/check/postgres go test -timeout=80m -v -run "$TESTS" . -readme.whole
+      - run: .ci/check/postgres go test -timeout=80m -v -run "$TESTS" ./harness/internal/repocheck -readme.whole
         env:
           TESTS: ${{ vars.README_TESTS || 'TestReadme' }}
 

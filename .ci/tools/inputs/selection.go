@@ -28,7 +28,7 @@ func (t *tree) buildInputs(dir string) *selection {
 // testInputs returns:
 //
 //   - The build inputs of a package, of what its tests import, and of the programs in its testdata.
-//   - All files below the package that belong to no other one. The root package checks the repository, so it has all files.
+//   - All files below the package that belong to no other one. The root package has all files: its tests name programs and data without "..".
 //   - The files that its tests name by a path with "..", and the test inputs of a package that they name so.
 //   - All files, if its tests name a script of .ci or .github, which can build anything.
 func (t *tree) testInputs(dir string) *selection {

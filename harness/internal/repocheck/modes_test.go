@@ -1,4 +1,4 @@
-package phantomdb_test
+package repocheck_test
 
 import (
 	"fmt"
@@ -35,7 +35,7 @@ const (
 // modesVar makes this test binary a program for go test -exec: it runs the test
 // binary that it is given once for each mode. So all modes are listed for the
 // price of linking each package once.
-const modesVar = "ROOT_TEST_LISTS_MODES"
+const modesVar = "REPOCHECK_LISTS_MODES"
 
 // fullMatrix is listed with the modes, and means the quick mode with the full matrix.
 const fullMatrix = "full"

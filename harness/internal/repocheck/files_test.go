@@ -1,4 +1,4 @@
-package phantomdb_test
+package repocheck_test
 
 import (
 	"os"

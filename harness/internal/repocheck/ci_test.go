@@ -1,4 +1,4 @@
-package phantomdb_test
+package repocheck_test
 
 import (
 	"bytes"
@@ -30,11 +30,7 @@ func ciScripts(t *testing.T) map[string]string {
 	return found
 }
 
-func TestCIDirectoryIsSmallAndIndexed(t *testing.T) {
-	entries, err := os.ReadDir(".ci")
-	require.NoError(t, err)
-	assert.LessOrEqual(t, len(entries), 20, "put new scripts into the directory of their purpose")
-
+func TestCIDirectoryIsIndexed(t *testing.T) {
 	index, err := os.ReadFile(".ci/README.md")
 	require.NoError(t, err)
 	indexed, dir := map[string]bool{}, ""

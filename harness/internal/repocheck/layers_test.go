@@ -1,4 +1,4 @@
-package phantomdb_test
+package repocheck_test
 
 import (
 	"fmt"
@@ -42,7 +42,7 @@ var harnessTiers = [][]string{
 	{"dbcopy"},
 	{"statmix"},
 	{"tune", "sqlgate", "processes"},
-	{"unittests"},
+	{"unittests", "repocheck"},
 }
 
 // harnessTier returns the directory of harness/internal that has a package, and its position in harnessTiers. That is -1 if it has none.
@@ -147,7 +147,8 @@ func forbidden(from, to string, r role) string {
 		return "benchgate links no layer of the database"
 	}
 	if lower == "harness" {
-		if r == code && upper != "harness" && upper != "bench" {
+		isTestSupport := from == "query/internal/sqltest" // only tests can import it
+		if r == code && upper != "harness" && upper != "bench" && !isTestSupport {
 			return "the database does not link its benchmark harness"
 		}
 		return ""
