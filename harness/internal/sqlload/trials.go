@@ -87,7 +87,8 @@ func (t *Trials) Read(fs *flag.FlagSet, args []string) (address string, err erro
 // readScripts reads the scripts or the workload, if there are any, and returns the other arguments.
 func (t *Trials) readScripts(fs *flag.FlagSet, args []string) ([]string, error) {
 	rest, err := t.plan.readScriptsOrWorkload(fs, args)
-	if t.plan.Checks = nil; errors.Is(err, source.ErrNoScript) && len(args) <= 1 {
+	t.plan.Checks = nil
+	if errors.Is(err, source.ErrNoScript) && len(args) <= 1 {
 		return rest, nil
 	}
 	return rest, err
