@@ -9,7 +9,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/schema/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -94,7 +93,15 @@ func (r *router) writerFor(ctx context.Context, t *catalog.Table, e catalog.Even
 // memberSteps returns the steps of a change of one member.
 func memberSteps(c *binder.Change) *rowSteps {
 	triggers := c.Table.TriggersFor(c.Event(), true, true, c.Sets)
-	return &rowSteps{triggers: triggers, completes: completionOf(c.Table, c, triggers)}
+	steps := &rowSteps{triggers: triggers, completes: completionOf(c.Table, c, triggers)}
+	if !c.Old && len(triggers) > 0 {
+		steps.checksBounds, steps.refusesMoves = c.Table.IsPartition(), hasTriggerOfParent(triggers)
+	}
+	return steps
+}
+
+func hasTriggerOfParent(triggers []*catalog.Trigger) bool {
+	return slices.ContainsFunc(triggers, func(g *catalog.Trigger) bool { return g.Inherited })
 }
 
 func flushOrder(rows pendingRows) int {
@@ -157,16 +164,12 @@ func (r *router) moveIfOutside(ctx context.Context, w *writer, b *rowBatch) {
 	}
 	t, own := w.change.Table, versionsOf(w.change, b.own[0])
 	copy(versionsOf(w.member.plan.change, b.rows[0]).after, w.member.Shared(own.after))
-	if w.checksBounds || (b.event == catalog.Insert && len(w.triggers) == 0) {
+	if w.checksBounds || b.event == catalog.Insert {
 		return
 	}
-	switch stays, err := inheritance.IsInBounds(w.schema, t, rowwriter.PartitionKeys(ctx, t, own.after)); {
-	case err != nil:
+	if stays, err := inheritance.IsInBounds(w.schema, t, rowwriter.PartitionKeys(ctx, t, own.after)); err != nil {
 		b.drop(err)
-	case stays:
-	case b.event == catalog.Insert:
-		b.drop(sqlstate.New(sqlstate.FeatureNotSupported, "moving row to another partition during a BEFORE FOR EACH ROW trigger is not supported"))
-	default:
+	} else if !stays {
 		b.drop(r.move(ctx, w, own, b.rows[0]))
 	}
 }

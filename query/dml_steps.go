@@ -21,6 +21,8 @@ type rowSteps struct {
 	checksDomains bool
 	completes     binder.CompletionParts
 	checksBounds  bool // a new row may lie outside of the table, which is a partition
+	// refusesMoves is for an INSERT into a parent whose BEFORE trigger can give the row the key of another partition.
+	refusesMoves bool
 	// checksKeysLast is for COPY without BEFORE triggers. PostgreSQL checks a whole buffer of its rows before it stores any.
 	checksKeysLast bool
 }
@@ -88,19 +90,20 @@ func (w *writer) writeRows(ctx context.Context, b *rowBatch, store *rowwriter.St
 		plan.runCompletion(ctx, b)
 	}
 
-	// 5. Check the new row. Policies precede the constraints, whose errors show the row. An UPDATE tests the bounds first, as it could
-	// have moved the row, and an INSERT last.
+	// 5. Check the new row. Policies precede the constraints, whose errors show the row. The bounds come first if the row could have left
+	// its partition, and otherwise last.
 	if b.event != catalog.Delete {
 		proposed := b.rows
 		rowwriter.MarkReferences(w.change, b.own)
-		if b.event == catalog.Update {
+		boundsFirst := b.event == catalog.Update || w.refusesMoves
+		if boundsFirst {
 			b.endAt(w.checkBounds(ctx, b))
 		}
 		b.endAt(binder.FirstViolation(plan.change, binder.PolicyRule, b.rows))
 		if !t.IsView() {
 			b.endAt(rowwriter.CheckConstraints(ctx, w.tx, t, b.own, next))
 		}
-		if b.event == catalog.Insert {
+		if !boundsFirst {
 			b.endAt(w.checkBounds(ctx, b))
 		}
 		if len(b.rows) < len(proposed) && b.event == catalog.Update {
@@ -217,13 +220,17 @@ const triggeredDataChange sqlstate.Code = "27000"
 func (w *writer) checkBounds(ctx context.Context, b *rowBatch) (int, error) {
 	for i := 0; w.checksBounds && i < len(b.own); i++ {
 		err := rowwriter.CheckBounds(ctx, w.schema, w.change.Table, b.own[i][w.newVersionAt():])
-		if b.event == catalog.Update && w.upsert != nil && sqlstate.Of(err) == sqlstate.CheckViolation {
+		switch {
+		case err == nil:
+			continue
+		case sqlstate.Of(err) != sqlstate.CheckViolation:
+		case b.event == catalog.Update && w.upsert != nil:
 			err = sqlstate.New(sqlstate.FeatureNotSupported, "invalid ON UPDATE specification").
 				With("The result tuple would appear in a different partition than the original tuple.", "")
+		case b.event == catalog.Insert && w.refusesMoves:
+			err = sqlstate.New(sqlstate.FeatureNotSupported, "moving row to another partition during a BEFORE FOR EACH ROW trigger is not supported")
 		}
-		if err != nil {
-			return i, err
-		}
+		return i, err
 	}
 	return len(b.own), nil
 }

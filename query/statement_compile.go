@@ -207,6 +207,7 @@ func (st *statement) planRowSteps(ctx context.Context, schema *catalog.Schema, c
 	steps.triggers = bound.Triggers
 	if c.New && c.Table.IsPartition() && binder.RoutedFamily(c) == nil {
 		steps.checksBounds = !c.Old || c.Merges != nil || binder.MayLeaveBounds(schema, c.Table, c.Sets)
+		steps.refusesMoves = binder.NamesFamily(c) && hasTriggerOfParent(steps.triggers)
 	}
 	if steps.completion, err = st.optimizeForRow(ctx, bound.Completion); err == nil {
 		steps.returning, err = st.optimizeForRow(ctx, bound.Returning)

@@ -200,6 +200,9 @@ func RoutedFamily(c *Change) *inheritance.Family {
 	return c.family
 }
 
+// NamesFamily reports whether the statement of a change names a table with partitions or children.
+func NamesFamily(c *Change) bool { return c.family != nil }
+
 // CopyChange returns the change that a COPY into t makes, which has no plan.
 func CopyChange(t *catalog.Table) Change {
 	f := new(binder).familyToFill(t)
