@@ -14,8 +14,10 @@
 //	write     writeRows in dml_steps.go takes each changed row through triggers and checks to internal/statement/rowwriter
 //
 // Session.execute in statement_pipeline.go drives these steps. Statements without a plan begin in utility.go, and DDL continues in
-// internal/statement/ddl. The directories of internal are groups, each with a doc.go, and each imports only those after it here:
-// statement, state, planner, schema, types, base. docs/internals/query.md has a map of the files.
+// internal/statement/ddl. The files dml_foreignkey*.go enforce foreign keys, and statement_policies.go decides which policies apply.
+//
+// The packages of internal form groups, each with a doc.go. A group imports only those after it here: sqltest, statement, state, planner,
+// schema, types, base. docs/internals/query.md has a map of the files.
 //
 // Fragments need [Programs] on all nodes. All parts of a query read at the
 // timestamp of its transaction. A transaction that arrives at once runs wholly at the leaseholder of

@@ -19,5 +19,6 @@
 //	sorting     the same for the sorts of package slices
 //	syncmap     the same for sync.Map
 //
-// The public package query/sqlstate belongs to this group too. So does internal/libm, whose directory is a part of its benchmarks' names.
+// The public package query/sqlstate belongs to this group too. So does internal/libm, which cannot move: that would rename its
+// benchmarks.
 package base

@@ -1,11 +1,11 @@
-// Package planner is the group of packages that turn a syntax tree into a plan, and run it. They need no node. In the order of a statement:
+// Package planner is the group of packages that turn a syntax tree into a plan. They need no node. In the order of a statement:
 //
 //	binder   resolves names and types, expands views, and applies row-level security policies
 //	plan     rewrites the query, chooses the join order and the indexes, and distributes it over shards
 //	pruning  finds the partitions that one execution needs
 //
-// Three public packages belong to this group too: query/exec runs plans, query/naive is its oracle, and query/plan forwards to binder
-// and plan.
+// Three public packages belong to this group too: query/exec runs plans, query/naive is its oracle, and query/plan has the released
+// names of binder and plan.
 //
 // They may import the groups schema, types and base.
 package planner

@@ -9,5 +9,5 @@
 //	mutate        derives the seeds of fuzz targets
 //
 // The public packages query/corpus, query/memory, query/random, query/slt and query/tpch belong to this group too. So do internal/unittests,
-// and internal/costs, whose directory is a part of its benchmarks' names.
+// and internal/costs, which cannot move: that would rename its benchmarks.
 package sqltest

@@ -37,7 +37,8 @@
 //	user functions  userfunction, useroverload, polymorphic, inline, procedure
 //	other routines  routine*: created aggregates and casts, and the members of extensions
 //	DML             insert*, update, merge, conflict, arbiter, currentof, copy, fieldassignment, subscriptassignment,
-//	                generated, trigger, viewchange, stages, verdict
+//	                generated, trigger, stages, viewchange (with check options)
+//	new rows        verdict: how a plan reports that a row breaks a domain, a policy or a check option
 //	inheritance     family: a table with its partitions or children
 //	DDL             ddl*, createas
 //	stored SQL      storedsql, storedquery*, storedliteral, exprtext, resolvednames*, pinned*, print*, check,

@@ -1,7 +1,7 @@
 // Package rowwriter stores rows in a transaction, and keeps their indexes and constraints. It has the parts of a write;
 // writeRows in query/dml_steps.go calls them in their order.
 //
-//	writer.go           [Store.Put] writes a row and its index entries, and enforces unique keys
+//	writer.go           writes a row and its index entries, and enforces unique keys: [Store.Put], and for upserts [Writer.PutRow]
 //	checkconstraint.go  NOT NULL and CHECK constraints
 //	partition.go        the partition of a row, and its bounds
 //	indexentries.go     the values that partial indexes and indexes of expressions compute
@@ -15,7 +15,8 @@
 //	tablescan.go        reads of whole tables for DDL and loads
 //	columnscan*.go      the same for some columns, which the leaseholders extract
 //
-// Foreign keys, triggers and privileges are left to the caller: they need a session to run further statements.
+// Foreign keys, triggers and privileges are left to package query: they need a session to run further statements. Package bulk writes
+// the rows and index entries of large loads itself.
 //
 // Its tests are in package unittests.
 package rowwriter
