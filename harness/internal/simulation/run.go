@@ -51,6 +51,7 @@ func Run(ctx context.Context, s scenario.Scenario, o Options) Result {
 		w.repairs.Wait()
 	}
 	w.close()
+	time.Sleep(maxWakeupStall) // a spare goroutine, for which no node waits, may still be in an injected stall
 	w.result.Hash = w.hash.Sum64()
 	return w.result
 }
