@@ -22,7 +22,11 @@ func (c *Copy) beginWriter(ctx context.Context, schema *catalog.Schema) (err err
 	family, before := binder.RoutedFamily(w.change), t.TriggersFor(catalog.Insert, true, true, nil)
 	w.checksDomains, w.checksKeysLast = t.CompletesRows(), len(before) == 0 && !c.callsFunctions
 	if family == nil {
-		w.triggers, w.completes, w.checksBounds = before, completionOf(t, w.change, before), t.IsPartition()
+		w.triggers, w.completes, w.checksBounds = before, completionOf(w.change), t.IsPartition()
+	}
+	if (len(before) > 0 || family != nil) && c.omitsDomain() { // a trigger may yet fill it
+		w.checksDomains = false
+		w.completes |= binder.DomainChecks
 	}
 	if len(t.Triggers) == 0 && !c.callsFunctions && family == nil {
 		w.initEvents(len(t.ForeignKeys) > 0)
@@ -43,6 +47,17 @@ func (c *Copy) beginWriter(ctx context.Context, schema *catalog.Schema) (err err
 		c.endCommand()
 	}
 	return err
+}
+
+// omitsDomain reports whether a column with a domain gets neither a value of the client nor a default.
+func (c *Copy) omitsDomain() bool {
+	for i := range c.table.Columns {
+		hasDefault := slices.ContainsFunc(c.defaults, func(d defaultColumn) bool { return d.index == i && (d.query != nil || !d.value.IsNull()) })
+		if column := &c.table.Columns[i]; column.Domain != "" && column.Generated == "" && !hasDefault && !slices.Contains(c.tableIndex, i) {
+			return true
+		}
+	}
+	return false
 }
 
 // endCommand ends the command of a COPY, if it has one.

@@ -1,7 +1,9 @@
 package query
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -22,12 +24,30 @@ type mergePart struct {
 	rows  [][]value.Value
 }
 
+// checkMerged takes rows of a MERGE without a command through their steps, in batches of one action, and returns those before the first
+// that fails. writeMerge stores them.
+func (w *writer) checkMerged(ctx context.Context, rows [][]value.Value) (passed [][]value.Value, err error) {
+	w.passed = 0
+	for rest := rows; err == nil && len(rest) > 0; {
+		e, n := versionsOf(w.change, rest[0]).event(), 1
+		for n < len(rest) && versionsOf(w.change, rest[n]).event() == e {
+			n++
+		}
+		err = w.writeRows(ctx, &rowBatch{event: e, rows: rest[:n], own: rest[:n]}, nil)
+		rest = rest[n:]
+	}
+	return rows[:w.passed], err
+}
+
 // writeMerge is write for a MERGE. The actions of foreign keys must run in the order of the writes: otherwise the cascade of a delete could
 // remove the children that an update has just moved to the freed key.
 func (w *writer) writeMerge(ctx context.Context, changed *rowwriter.ChangedRows) error {
 	var held exec.Hold
 	defer held.Release()
-	parts, err := w.splitMerge(changed, &held)
+	parts, refused, err := w.splitMerge(ctx, changed, &held)
+	if refused != nil && !followsEarlierErrors(ctx, refused) {
+		return refused
+	}
 	for i := 0; err == nil && i < len(mergeOrder); i++ { // all locks first: a statement that has streamed writes cannot run again
 		all := rowwriter.NewChangedRows(ctx, changed.Runner, nil)
 		for _, p := range parts {
@@ -42,6 +62,9 @@ func (w *writer) writeMerge(ctx context.Context, changed *rowwriter.ChangedRows)
 		if err = w.store(ctx, c, rows); err == nil {
 			err = w.events.addAll(ctx, c, rows, false)
 		}
+	}
+	if refused != nil && !isErrorOfRow(err) {
+		return refused
 	}
 	return err
 }
@@ -58,7 +81,8 @@ func errMergedTwice() error {
 
 // splitMerge groups the rows of a MERGE in memory, which held counts. AFTER row triggers see their order, so with those it keeps that, and
 // otherwise it has one part for each action of mergeOrder. It returns an error if the statement affects a target row twice.
-func (w *writer) splitMerge(changed *rowwriter.ChangedRows, held *exec.Hold) (parts []mergePart, err error) {
+// Without a command it checks the rows too, and leaves out all from the first that is refused.
+func (w *writer) splitMerge(ctx context.Context, changed *rowwriter.ChangedRows, held *exec.Hold) (parts []mergePart, refused, err error) {
 	c, n, keepsOrder := w.change, len(w.change.Table.Columns), w.events.rows != nil
 	partFor := func(e catalog.Event) *mergePart {
 		for i, p := range slices.Backward(parts) {
@@ -73,6 +97,9 @@ func (w *writer) splitMerge(changed *rowwriter.ChangedRows, held *exec.Hold) (pa
 	}
 	seen, kept := map[string]bool{}, rowsource.Collector{Runner: changed.Runner, Held: held}
 	err = changed.EachChunk(func(rows [][]value.Value) error {
+		if w.command == nil {
+			rows, refused = w.checkMerged(ctx, rows)
+		}
 		for _, row := range rows {
 			v := versionsOf(c, row)
 			part := partFor(v.event())
@@ -87,14 +114,17 @@ func (w *writer) splitMerge(changed *rowwriter.ChangedRows, held *exec.Hold) (pa
 			seen[key] = true
 			part.rows = append(part.rows, row[:2*n])
 		}
-		return kept.Reserve(rowsource.BoxedRowBytes(rows))
+		return cmp.Or(kept.Reserve(rowsource.BoxedRowBytes(rows)), refused)
 	})
+	if errors.Is(err, refused) {
+		err = nil
+	}
 	if !keepsOrder {
 		slices.SortFunc(parts, func(a, b mergePart) int {
 			return slices.Index(mergeOrder, a.event) - slices.Index(mergeOrder, b.event)
 		})
 	}
-	return parts, err
+	return parts, refused, err
 }
 
 // mergeActions returns the mergeAction of each kind that a MERGE has, in the order INSERT, UPDATE, DELETE.

@@ -68,6 +68,7 @@ func (r *router) writerFor(ctx context.Context, t *catalog.Table, e catalog.Even
 	root.st.session.cursors.NoteKeyChanges(c)
 	w := &writer{schema: command.schema, command: command, isMember: true, isCopy: root.isCopy}
 	w.stageRunner = stageRunner{rowSteps: memberSteps(c), st: root.st, tx: root.tx, change: c, now: root.now}
+	w.completes |= root.completes & binder.DomainChecks
 	w.initEvents(len(related) > 0)
 	if moves { // see move
 		w.events.foreign = nil
@@ -93,7 +94,7 @@ func (r *router) writerFor(ctx context.Context, t *catalog.Table, e catalog.Even
 // memberSteps returns the steps of a change of one member.
 func memberSteps(c *binder.Change) *rowSteps {
 	triggers := c.Table.TriggersFor(c.Event(), true, true, c.Sets)
-	steps := &rowSteps{triggers: triggers, completes: completionOf(c.Table, c, triggers)}
+	steps := &rowSteps{triggers: triggers, completes: completionOf(c)}
 	if !c.Old && len(triggers) > 0 {
 		steps.checksBounds, steps.refusesMoves = c.Table.IsPartition(), hasTriggerOfParent(triggers)
 	}

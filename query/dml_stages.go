@@ -132,12 +132,9 @@ func compileCompletion(t *catalog.Table, parts binder.CompletionParts, style set
 }
 
 // completionOf returns what a writer must complete after the BEFORE triggers of a table that the plan does not know.
-func completionOf(t *catalog.Table, c *binder.Change, triggers []*catalog.Trigger) binder.CompletionParts {
-	switch {
-	case !c.New || !t.CompletesRows():
+func completionOf(c *binder.Change) binder.CompletionParts {
+	if !c.New || !c.Table.CompletesRows() {
 		return 0
-	case len(triggers) > 0:
-		return binder.GeneratedColumns | binder.DomainChecks
 	}
 	return binder.GeneratedColumns
 }
@@ -151,8 +148,11 @@ func (s *stageRunner) completeRows(ctx context.Context, t *catalog.Table, parts 
 	style := s.st.session.settings.Now().TextStyle()
 	key := style.Key([...]string{"", "domains", "generated columns", "completion"}[parts])
 	compiled := t.Derive(key, func() any { return compileCompletion(t, parts, style) }).(*compiledCompletion) //nolint:forcetypeassert // the callback returns this type
-	if compiled.err != nil || len(compiled.columns) == 0 {
+	if compiled.err != nil {
 		return 0, compiled.err
+	}
+	if len(compiled.columns) == 0 {
+		return len(rows), nil
 	}
 	in := exec.Input{Now: s.now, Bucket: -1, Calls: compiled.calls}
 	lists := make([][]value.Value, 2*len(rows))

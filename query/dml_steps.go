@@ -31,8 +31,8 @@ type rowSteps struct {
 // error is that of the first row that has one, at its first step, as if each row had been written alone.
 type rowBatch struct {
 	event catalog.Event
-	rows  [][]value.Value // of the statement's plan
-	own   [][]value.Value // the same, unless a member of a family stores them: then its versions
+	rows  [][]value.Value // of the statement's plan; step 4 may replace the only one
+	own   [][]value.Value // the same list, unless a member of a family stores them: then its versions
 	// readAt is the command from which on a write has made the old versions outdated.
 	readAt   txn.Command
 	existing existingRow // only for DO UPDATE
@@ -132,7 +132,7 @@ func (w *writer) writeRows(ctx context.Context, b *rowBatch, store *rowwriter.St
 			}
 		}
 
-		// 7. Test the check options of views. PostgreSQL does so after it has stored the row, so that stays, for a duplicate key.
+		// 7. Test the check options of views. A refused row is still stored, because PostgreSQL reports its duplicate key first.
 		if n, err := plan.checkViews(ctx, part.rows); err != nil {
 			part.endAt(n+1, err)
 		}
@@ -160,7 +160,10 @@ func (w *writer) writeRow(ctx context.Context, row [][]value.Value) error {
 	if w.command != nil {
 		b.readAt = w.command.number
 	}
-	return w.writeRows(ctx, &b, nil)
+	source := row[0]
+	err := w.writeRows(ctx, &b, nil)
+	row[0] = source // the list outlives the row, and must not keep its completed form in memory
+	return err
 }
 
 // fireBeforeTriggers is step 3. The old version must be current before the triggers, and they must leave it so.
@@ -236,7 +239,7 @@ func (w *writer) checkBounds(ctx context.Context, b *rowBatch) (int, error) {
 }
 
 // lockRefused locks a row that a check has refused, if only pending rows get their locks. Its latest version may pass, so it returns
-// txn.ErrStatementStale if there is one.
+// txn.ErrStatementStale if there is one, as for the rows of a plain UPDATE. PostgreSQL would fail without waiting.
 func (w *writer) lockRefused(ctx context.Context, row []value.Value) error {
 	if !w.keepsPending() || w.hasRowLocks || w.upsert != nil || w.change.Table.IsView() || !locksRows(ctx, w.tx) {
 		return nil
@@ -256,12 +259,15 @@ func (w *writer) storeRows(ctx context.Context, b *rowBatch, store *rowwriter.St
 		return 0, w.upsert.store(ctx, b)
 	case w.change.Table.IsView(): // its triggers have made the change
 		return len(b.rows), nil
+	case w.command == nil: // see checkMerged
+		w.passed += len(b.rows)
+		return len(b.rows), nil
 	}
 	return 0, w.addPending(ctx, b.own[0])
 }
 
 // report is step 9.
-func (w *writer) report(ctx context.Context, plan *stageRunner, rows [][]value.Value) (err error) {
+func (w *writer) report(ctx context.Context, plan *stageRunner, rows [][]value.Value) error {
 	if w.result == nil {
 		return nil
 	}
@@ -271,9 +277,11 @@ func (w *writer) report(ctx context.Context, plan *stageRunner, rows [][]value.V
 		}
 	}
 	if plan.returning != nil {
-		if rows[0], err = plan.runFor(ctx, plan.returning, rows[0]); err != nil {
+		row, err := plan.runFor(ctx, plan.returning, rows[0])
+		if err != nil {
 			return err
 		}
+		return w.result.addWritten(plan.change, [][]value.Value{row})
 	}
 	return w.result.addWritten(plan.change, rows)
 }

@@ -22,7 +22,7 @@ import (
 // after the last.
 //
 // Without a command nothing can watch single rows, so they take the steps in batches, and are stored at once. With a command a row is
-// pending after its checks, and is stored when another statement could see it. So are the rows of a MERGE, which sorts them by action.
+// pending after its checks, and is stored when another statement could see it. A MERGE stores its checked rows by their action.
 //
 // The writer is no package of its own: it needs about twenty operations of the session, for stages, triggers, foreign keys and loads.
 type writer struct {
@@ -38,6 +38,7 @@ type writer struct {
 
 	pending *rowwriter.ChangedRows // nil until the first
 	seen    map[string]bool        // the keys of the old rows so far, if the source can repeat them
+	passed  int                    // for checkMerged: how many rows have passed their checks
 	// hasRowLocks and hasKeyLocks tell whether all old rows are locked, and the unique keys that they lose.
 	hasRowLocks, hasKeyLocks bool
 	isMember                 bool // it belongs to a router
@@ -121,7 +122,7 @@ func (w *writer) addAll(ctx context.Context, rows *rowwriter.ChangedRows) (err e
 	switch {
 	case w.upsert != nil:
 		return w.upsert.addAll(ctx, rows)
-	case w.keepsPending():
+	case w.command != nil:
 		return w.addEach(ctx, rows)
 	case isLarge:
 		if isLoaded, err := w.loadAll(ctx, rows); isLoaded || err != nil {
@@ -143,7 +144,7 @@ func (w *writer) addEach(ctx context.Context, rows *rowwriter.ChangedRows) error
 	if rows.IsEmpty() { // addNext may have got them, which leaves their locks to write
 		return nil
 	}
-	if c.Table.IsView() || w.command == nil {
+	if c.Table.IsView() {
 		return rows.EachChunk(add)
 	}
 	if c.Old && locksRows(ctx, w.tx) {
@@ -205,25 +206,34 @@ func (w *writer) addPending(ctx context.Context, row []value.Value) error {
 		w.pending = rowwriter.NewChangedRows(ctx, w.st.session.engine.runner, nil)
 	}
 	n := binder.StoredColumns(w.change)
-	return w.pending.Append(row[:n:n], w.change.Rows.Columns[:n])
+	row = row[:n:n]
+	if w.change.Returns { // the values of RETURNING follow it in memory, and are not counted
+		row = slices.Clone(row)
+	}
+	return w.pending.Append(row, w.change.Rows.Columns[:n])
 }
 
 // withEarlierError returns the error of a pending row, which PostgreSQL would have met first, or else err.
 func (w *writer) withEarlierError(ctx context.Context, err error) error {
-	known, ok := errors.AsType[*sqlstate.Error](err)
-	if !ok || !w.keepsPending() || w.checksKeysLast || ctx.Err() != nil || known.Code == sqlstate.SerializationFailure {
+	if w.command == nil || w.command.failedFlush || w.checksKeysLast || !followsEarlierErrors(ctx, err) {
 		return err
 	}
-	var failure error
-	if w.command == nil {
-		failure = w.flush(ctx, false)
-	} else if !w.command.failedFlush {
-		failure = w.command.flush(ctx, false)
-	}
-	if code := sqlstate.Of(failure); failure != nil && (strings.HasPrefix(string(code), "23") || code == sqlstate.CardinalityViolation) {
+	if failure := w.command.flush(ctx, false); isErrorOfRow(failure) {
 		return failure
 	}
 	return err
+}
+
+// followsEarlierErrors reports whether the statement would fail with err anyway, so that it may store the rows before for their errors.
+func followsEarlierErrors(ctx context.Context, err error) bool {
+	known, ok := errors.AsType[*sqlstate.Error](err)
+	return ok && ctx.Err() == nil && known.Code != sqlstate.SerializationFailure
+}
+
+// isErrorOfRow reports whether a row has broken a constraint, or was changed twice.
+func isErrorOfRow(err error) bool {
+	code := sqlstate.Of(err)
+	return err != nil && (strings.HasPrefix(string(code), "23") || code == sqlstate.CardinalityViolation)
 }
 
 func (w *writer) changedTable() *catalog.Table { return w.change.Table }

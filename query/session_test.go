@@ -69,7 +69,7 @@ func TestSession(t *testing.T) {
 func TestStatementTimeout(t *testing.T) {
 	t.Parallel()
 	s := boot(t, 1, 1).Engines[0].Session()
-	const long = "with n (i) as (values " + "(1), (2), (3), (4), (5), (6), (7), (8), (9), (10)) select count(*) from n a, n b, n c, n d, n e, n f, n g"
+	const long = "with n (i) as (values " + "(1), (2), (3), (4), (5), (6), (7), (8), (9), (10)) select count(*) from n a, n b, n c, n d, n e, n f, n g, n h, n i, n j, n k"
 	play(t, s, []step{{"begin", nil}, {"set local statement_timeout = '20ms'", nil}})
 	_, err := s.Run(t.Context(), long)
 	require.EqualError(t, err, "canceling statement due to statement timeout (SQLSTATE 57014)")

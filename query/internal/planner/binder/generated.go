@@ -12,8 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// The domains of a table's columns test the values that a statement assigns. A new row is completed after its BEFORE triggers: its
-// generated columns are computed, and the domains check what the triggers have assigned.
+// The domains of a table's columns test the values that a statement assigns. PL/pgSQL tests what a trigger assigns. A new row is
+// completed after its BEFORE triggers: its generated columns are computed.
 
 const generatedPlace = "column generation expressions"
 
@@ -212,9 +212,6 @@ func (b *binder) withCompletedRow(c *Change, rel plan.Rel, old []namedColumn, ne
 	changed := func(i int) bool { return isChanged(old, next, i) }
 	p, row := b.computeNewRow(t, rel, old, next, others)
 	row, err := b.generateColumns(t, row, changed)
-	if err == nil && len(c.before) > 0 {
-		err = b.checkAssigned(t, row, changed)
-	}
 	for i := 0; err == nil && i < len(row); i++ {
 		row[i] = c.verdict.guard(row[i])
 	}
@@ -238,7 +235,7 @@ func BindRowCompletion(t *catalog.Table) (*RowCompletion, error) {
 // CompletionParts selects what a RowCompletion does.
 type CompletionParts byte
 
-// The parts. The domains of generated columns belong to these.
+// The parts. GeneratedColumns includes the checks of their domains.
 const (
 	DomainChecks CompletionParts = 1 << iota
 	GeneratedColumns

@@ -24,7 +24,11 @@ type mergeClause struct {
 // BindMerge binds a MERGE. The parameters are those of Bind.
 func BindMerge(schema *catalog.Schema, sql string, s *pgquery.MergeStmt, params []value.Type, returned ...SubqueryResult) (*Change, error) {
 	b := &binder{resolver: resolver{schema: schema, sql: sql}, params: slices.Clone(params), returned: returned}
-	return WithoutVerdict(b.bindMerge(s))
+	c, err := WithoutVerdict(b.bindMerge(s))
+	if err == nil {
+		c.Returned = 1 // callers of query/plan find the new row before it, and the clause in it
+	}
+	return c, err
 }
 
 func (b *binder) bindMerge(s *pgquery.MergeStmt) (*Change, error) {

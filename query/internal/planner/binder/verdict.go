@@ -35,7 +35,7 @@ type ruleTest struct {
 	violation
 }
 
-// A verdict is that column while a change is bound. A nil verdict has no tests.
+// A verdict describes the column of verdicts while a change is bound. A nil verdict has no tests.
 type verdict struct {
 	column     namedColumn // of the latest tests
 	violations []violation // by the value of the column

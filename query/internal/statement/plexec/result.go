@@ -91,6 +91,12 @@ func (f *frame) emitRecord(ctx context.Context, r *record) error {
 	if err := checkStructure(r, f.result.Columns, "returned record type does not match expected record type"); err != nil {
 		return err
 	}
+	fields, _ := f.result.Record.Fields()
+	for i, field := range fields { // a value of the base type has passed no domain yet
+		if err := f.checkField(ctx, field, r.cell(i)); err != nil {
+			return err
+		}
+	}
 	return f.emitRow(ctx, r)
 }
 
