@@ -3,6 +3,7 @@ package main
 import (
 	"go/types"
 	"iter"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -91,6 +92,17 @@ func (a *api) exported() iter.Seq2[string, types.Object] {
 			}
 		}
 	}
+}
+
+// groupDirectories are those between "internal" and a package's own.
+var groupDirectories = regexp.MustCompile(`/internal/(?:\w+/)+`)
+
+// onlyMovesInternalTypes reports whether a message of apidiff is about a type that differs only in the directories of internal packages.
+// No program can name these, so it cannot tell.
+func onlyMovesInternalTypes(message string) bool {
+	_, both, isChange := strings.Cut(groupDirectories.ReplaceAllString(message, "/internal/"), ": changed from ")
+	from, to, _ := strings.Cut(both, " to ")
+	return isChange && from == to && groupDirectories.MatchString(message)
 }
 
 func isInternal(path string) bool { return slices.Contains(strings.Split(path, "/"), "internal") }

@@ -48,3 +48,19 @@ func TestMembersBehindAliasesAreCompared(t *testing.T) {
 		}
 	}
 }
+
+func TestInternalPackagesMayMove(t *testing.T) {
+	for message, want := range map[string]bool{
+		"./q.F: changed from func(m/q/internal/a.T) to func(m/q/internal/group/a.T)":      true,
+		"./q.F: changed from func(m/q/internal/a.T) to func(m/q/internal/group/a.U)":      false,
+		"./q.F: changed from func(m/q/internal/a.T) to func(m/q/internal/group/b.T)":      false,
+		"./q.F: changed from func(m/q/internal/a.T) to func(m/q/internal/group/a.T, int)": false,
+		"./q.F: changed from func(m/q/a.T) to func(m/q/internal/group/a.T)":               false,
+		"./q.T: changed from T to T": false,
+		"./q.F: removed":             false,
+	} {
+		if onlyMovesInternalTypes(message) != want {
+			t.Errorf("%s: expected %t", message, want)
+		}
+	}
+}

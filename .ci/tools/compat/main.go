@@ -105,7 +105,7 @@ type api struct {
 func incompatibleChanges(old, current *api) (changes []string) {
 	defer followAliases(old, current)()
 	for _, c := range apidiff.ModuleChanges(old.module, current.module).Changes {
-		if !c.Compatible {
+		if !c.Compatible && !onlyMovesInternalTypes(c.Message) {
 			changes = append(changes, c.Message)
 		}
 	}
