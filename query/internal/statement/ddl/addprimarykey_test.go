@@ -2,6 +2,7 @@ package ddl_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -35,7 +36,7 @@ func TestAddPrimaryKey(t *testing.T) {
 			{"alter table t add primary key (c)", []string{"!42P16"}}, {"update t set a = 3600 where a = -1 returning *", []string{"3600|x|NULL|7"}},
 		})
 		require.Eventually(t, func() bool {
-			return sqltest.FirstColumn(t, s, "select reltuples > 0 from pg_class where relname = 't'") == "true"
+			return strings.Contains(sqltest.FirstColumn(t, s, "explain select * from t"), "(about 360")
 		}, time.Minute, time.Millisecond, "they go with the rows")
 
 		// Rows from all buckets, in several concurrent transactions, with a duplicate key far apart.
