@@ -77,13 +77,46 @@ func (c *command) procedure(f *catalog.Function) (plexec.Procedure, error) {
 	if f.Volatility != "volatile" {
 		host = stableHost{callHost{c}}
 	}
-	return plexec.Load(host, c.schema, f, c.session.procedureCache())
+	return plexec.Load(host, c.schema, f, c.session.procedureCache(c.schema))
 }
 
-// procedureCache returns the cache of the client's present statement.
-func (s *Session) procedureCache() *plexec.Cache {
-	if s.calls.cache == nil {
-		s.calls.cache = plexec.NewCache(s.engine.runner)
+// A procedureCache serves one statement of the client at a time.
+type procedureCache struct {
+	plexec.Cache
+	madeFor catalogVersion
+	inUse   bool
+}
+
+// A catalogVersion identifies the definitions and privileges that a statement sees. The zero value is none.
+type catalogVersion struct {
+	schema *catalog.Schema
+	roles  *catalog.Roles
+	role   *catalog.Role
+}
+
+// endStatement keeps the statement's cache, if the next one may be able to use it.
+func (c *callStack) endStatement() {
+	if c.cache == nil || !c.cache.inUse {
+		return
 	}
-	return s.calls.cache
+	c.cache.inUse = false
+	if c.cache.madeFor.schema == nil || !c.cache.EndStatement() {
+		c.cache = nil
+	}
+}
+
+// procedureCache returns the cache of the client's present statement, which begins its first call with a schema. That is nil for DO, whose
+// sites no later statement has.
+func (s *Session) procedureCache(schema *catalog.Schema) *plexec.Cache {
+	if c := &s.calls; c.cache == nil || !c.cache.inUse {
+		var now catalogVersion
+		if a := s.identity.LastAuthority(); a != nil && s.overlay.IsEmpty() {
+			now = catalogVersion{schema, a.Roles, a.Role}
+		}
+		if c.cache == nil || now != c.cache.madeFor {
+			c.cache = &procedureCache{Cache: plexec.NewCache(s.engine.runner), madeFor: now}
+		}
+		c.cache.inUse = true
+	}
+	return &s.calls.cache.Cache
 }

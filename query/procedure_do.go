@@ -56,6 +56,6 @@ func (st *statement) runDo(ctx context.Context, body *plpgsql.Function) error {
 	c, outer := &command{session: s, tx: s.block.tx, began: s.block.began}, len(s.calls.inline)
 	s.calls.inline = append(s.calls.inline, c)
 	defer func() { s.calls.inline = slices.Delete(s.calls.inline, outer, outer+1) }()
-	err := plexec.RunInline(ctx, volatileHost{callHost{c}}, s.procedureCache(), body)
+	err := plexec.RunInline(ctx, volatileHost{callHost{c}}, s.procedureCache(nil), body)
 	return cmp.Or(c.tx.AwaitDependencies(ctx), err)
 }

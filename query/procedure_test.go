@@ -137,3 +137,51 @@ func TestRaiseKeepsLevelWithCode(t *testing.T) {
 		require.Equal(t, []string{"NOTICE 23505", "INFO 00000"}, got)
 	})
 }
+
+// A session keeps the plans of its functions between statements, but not beyond a change of what they refer to.
+func TestKeptPlansOfFunctionsFollowChanges(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e := boot(t, 1, 1).Engines[0]
+		s, other := e.Session(), e.Session()
+		defer s.Close(t.Context())
+		defer other.Close(t.Context())
+		call := func(want string) {
+			t.Helper()
+			play(t, s, []step{{"select public.f()", []string{want}}, {"select public.f()", []string{want}}})
+		}
+		play(t, other, []step{
+			{SQL: "create table t (id int primary key, v int)"},
+			{SQL: "insert into t values (1, 1), (2, 2)"},
+			{SQL: "create schema second"},
+			{SQL: "create view second.t as select 1 id, 70 v"},
+			{SQL: "create role reader"},
+			{SQL: "grant select on t to reader"},
+			{SQL: "create function g(n numeric) returns numeric language sql as 'select n'"},
+			{SQL: "create function f() returns text language plpgsql as $$declare n numeric; begin select sum(v) into n from t; return public.g(n); end$$"},
+		})
+		call("3")
+		for _, c := range []struct {
+			by        *query.Session
+			sql, want string
+		}{
+			{s, "set search_path = second", "70"},
+			{s, "reset search_path", "3"},
+			{s, "create temporary table t as select 50 v", "50"},
+			{s, "drop table pg_temp.t", "3"},
+			{other, "alter table t alter v type numeric using v + 0.5", "4.0"},
+			{other, "create or replace function g(n numeric) returns numeric language sql as 'select -n'", "-4.0"},
+			{s, "begin; alter table t rename v to w; alter table t add v int default 4", "-8"},
+			{s, "rollback", "-4.0"},
+			{other, "alter table t enable row level security; create policy p on t using (id = 2)", "-4.0"},
+			{s, "set role reader", "-2.5"},
+			{other, "alter role reader bypassrls", "-4.0"},
+			{other, "revoke select on t from reader", "!42501"},
+			{s, "reset role", "-4.0"},
+		} {
+			for sql := range strings.SplitSeq(c.sql, "; ") {
+				play(t, c.by, []step{{SQL: sql}})
+			}
+			call(c.want)
+		}
+	})
+}

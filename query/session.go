@@ -59,8 +59,9 @@ type Session struct {
 	running  runningStatement
 	undo     undoLog
 	calls    callStack
-	memory   *sessionMemory // nil until the session first accounts for memory
-	grant    *sessionGrant  // nil unless it runs a large statement, or keeps much
+	reported settings.Values // see HasChangedSettings
+	memory   *sessionMemory  // nil until the session first accounts for memory
+	grant    *sessionGrant   // nil unless it runs a large statement, or keeps much
 	ticket   admission.Ticket
 	observed observedSession
 

@@ -242,3 +242,10 @@ func (s *Session) currentSetting(name string, missingOK bool) (value.Value, erro
 	}
 	return value.Value{}, err
 }
+
+// HasChangedSettings reports whether a setting other than a custom one may have another value than at the last call.
+func (s *Session) HasChangedSettings() bool {
+	before, now := s.reported, s.settings.Now()
+	s.reported = now
+	return !now.Is(before) && (now.HasOtherThan(before) || before.HasOtherThan(now))
+}

@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/base/nesting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
-	"github.com/phantomdb/phantomdb/query/internal/statement/plexec"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -59,7 +58,7 @@ type pendingRows interface {
 type callStack struct {
 	depth, triggerDepth int
 	commands            []*command        // the outermost first
-	cache               *plexec.Cache     // nil until the client's statement runs a procedure
+	cache               *procedureCache   // nil until a statement runs a procedure
 	definitions         int               // see plexec.Environment
 	inline              []*command        // those of DO, which have no number
 	atomic              int               // the running calls of which isAtomic is true

@@ -246,10 +246,10 @@ type plannedQuery struct {
 	choices   []plan.ParameterPredicate
 	program   *exec.Program
 	rowPlan   *exec.RowPlan                      // nil unless the query reads few rows by key
-	pagePlan  *exec.RowPlan                      // nil unless it begins with a short page instead
+	pagePlan  *exec.RowPlan                      // nil unless it reads few rows otherwise, so that a run may need the program
 	scans     atomicptr.Pointer[[]*atomic.Int64] // see countScans
 	calls     plan.Calls                         // of user-defined functions; 0 unless bound.Procedures
-	rows      func(plan.Rel) float64             // estimated rows of an operator; may be nil
+	known     *plan.OptimizerInput               // for estimates; nil without statistics
 }
 
 // optimizeQuery rewrites a bound query, orders its joins, distributes it over shards and compiles it for package exec. The
@@ -258,11 +258,7 @@ func optimizeQuery(ctx context.Context, q *plan.Query, joins plan.JoinOptions, s
 	joins, known := optimizerInput(joins, statistics, args)
 	r := &plannedQuery{bound: q}
 	if len(known.Tables) > 0 {
-		r.rows = func(rel plan.Rel) float64 { // an estimator is for one goroutine, a plan for many
-			e := plan.NewEstimator(known)
-			e.Rows(r.Rel) // computes the estimates for the inputs of fragments first
-			return e.Rows(rel)
-		}
+		r.known = known
 	}
 	best, distributed, err := joins.Plan(ctx, q, known)
 	if err != nil {
@@ -295,10 +291,27 @@ func optimizerInput(joins plan.JoinOptions, statistics *catalog.AllStatistics, a
 
 // compileRowPlan lets a query that reads few rows by key run one row at a time. That pays if it runs more than once.
 func (q *plannedQuery) compileRowPlan() {
-	if p := exec.CompileRows(q.Rel, q.Outputs()); p != nil && p.BeginsWithPage() {
+	switch p := exec.CompileSmallQuery(q.Query, q.estimates()); {
+	case !shortcut.RowPlan.Take(p != nil):
+	case p.BeginsWithPage():
 		q.pagePlan = p
-	} else if shortcut.RowPlan.Take(p != nil) {
+	default:
 		q.rowPlan = p
+	}
+}
+
+// estimates returns the estimated rows of operators, for one goroutine. It returns nil without statistics.
+func (q *plannedQuery) estimates() func(plan.Rel) float64 {
+	if q.known == nil {
+		return nil
+	}
+	var e *plan.Estimator
+	return func(rel plan.Rel) float64 {
+		if e == nil {
+			e = plan.NewEstimator(q.known)
+			e.Rows(q.Rel) // computes the estimates for the inputs of fragments first
+		}
+		return e.Rows(rel)
 	}
 }
 

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -117,11 +118,7 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 	q.countScans(&st.session.db.counters)
 	toCursor := into.cursor != nil && !st.verify && q.Hidden == 0
 	rows, err := [][]value.Value(nil), exec.ErrNeedsProgram
-	p := q.rowPlan
-	if p == nil && st.changes.Table == nil && len(st.locks) == 0 {
-		p = q.pagePlan
-	}
-	if p != nil && st.report == nil && !toCursor {
+	if p := cmp.Or(q.rowPlan, q.pagePlan); p != nil && st.report == nil && !toCursor {
 		rows, err = st.runRowPlan(ctx, tx, p, params, now)
 	}
 	if errors.Is(err, exec.ErrNeedsProgram) {

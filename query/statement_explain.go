@@ -60,10 +60,11 @@ func (x *explanation) lines() ([]string, error) {
 // operatorText returns the operators in text format.
 func (x *explanation) operatorText() string {
 	q := x.plan.query
+	rows := q.estimates()
 	text := plan.Explain(q.Rel, func(r plan.Rel) string {
 		var notes []string
-		if q.rows != nil {
-			notes = append(notes, fmt.Sprintf("about %.0f rows", q.rows(r)))
+		if rows != nil {
+			notes = append(notes, fmt.Sprintf("about %.0f rows", rows(r)))
 		}
 		if ways := joinMethods(r); len(ways) > 0 {
 			notes = append(notes, fmt.Sprintf("%v costs %.0f", ways[0].Way, ways[0].Cost))
@@ -219,11 +220,12 @@ func describePlan(q *plannedQuery, report *exec.Report, x explainOptions) *opera
 	if x.verbose {
 		names = plan.NamesOf(q.Rel)
 	}
+	rows := q.estimates()
 	var describe func(r plan.Rel) *operatorDocument
 	describe = func(r plan.Rel) *operatorDocument {
 		d, inputs := &operatorDocument{Operator: plan.Line(r), Ways: joinMethods(r)}, r.Inputs()
-		if q.rows != nil {
-			d.Estimated = q.rows(r)
+		if rows != nil {
+			d.Estimated = rows(r)
 		}
 		if x.verbose {
 			d.SQL, inputs = names.Describe(r, q.bound), plan.InputsAndSubqueries(r)

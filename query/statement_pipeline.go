@@ -70,7 +70,7 @@ func (st *statement) runForClient(ctx context.Context) (*Result, error) {
 	began, before := time.Now(), meter.Cost()
 	s.observed.startStatement(began)
 	s.observed.activity.MarkActive(st.sql, s.settings.Now(), began)
-	s.calls.cache = nil // a COPY leaves one
+	s.calls.endStatement() // a COPY leaves its cache in use
 	if s.observed.depth == 0 {
 		s.hadLocks = s.holdsLocks()
 		if s.block.tx == nil {
@@ -129,7 +129,7 @@ func (st *statement) runForClient(ctx context.Context) (*Result, error) {
 
 // endStatement releases the locks of a transaction that has ended or cannot continue, or those that ROLLBACK TO is bound to release.
 func (s *Session) endStatement(ctx context.Context) {
-	s.calls.cache = nil
+	s.calls.endStatement()
 	if s.block.isLost() {
 		s.suspended.stop(0)
 		s.block.tx.Rollback(ctx)

@@ -64,6 +64,7 @@ func (t *Tx) close(ctx context.Context) {
 		t.locks.requested = append(t.locks.requested, transferred...)
 		t.c.p.Registry().DropEnsured(t.id.Key)
 	}
+	t.closeCursor()
 	t.finishSample()
 	t.countBuffer()
 	if len(t.buffer.streamed) > 0 && !t.finishing {

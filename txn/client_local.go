@@ -50,6 +50,11 @@ func isFinal(err error) bool {
 
 // requestGet reads a key from its leaseholder.
 func (t *Tx) requestGet(ctx context.Context, service, key string) (protocol.KeyRead, error) {
+	if service == protocol.ServiceGet && t.openCursor(ctx, key) {
+		if read, ok := t.cursor.get(key); ok {
+			return read, nil
+		}
+	}
 	return t.requestGetAt(ctx, service, protocol.GetRequest{ReadView: t.readView(), Key: key})
 }
 
@@ -215,7 +220,6 @@ func (t *Tx) GetLocal(ctx context.Context, keys []string, visit func(key string,
 	}
 	n := s.GetNewest(ctx, &protocol.ReadView{Txn: t.id.Key, At: t.at}, keys, visit)
 	t.limitReadSet()
-	t.reads.points.grow(n)
 	for _, key := range keys[:n] {
 		t.notePoint(key)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
@@ -34,6 +35,7 @@ type history struct {
 	receipt *protocol.Receipt // nil until forwarded work commits. Requests of an aborted commit may read it while the next try runs
 
 	snapshots []replicaSnapshot // of the shards that it has read at other nodes
+	blind     []meta.Span       // see WriteBlindly
 }
 
 // keepHistory returns the transaction's history, and begins it if there is none.

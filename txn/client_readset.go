@@ -36,8 +36,8 @@ func (t *Tx) limitReadSet() {
 // A keySet is a set of keys. The first ones need no allocation, and most transactions read no more.
 type keySet struct {
 	few   [4]string
-	count int             // of few
-	more  map[string]bool // the keys after few
+	count int       // of few
+	more  *moreKeys // the keys after few; may be nil
 	// partial are those of the keys that were added once, by GetPart.
 	partial []partialRead
 }
@@ -51,30 +51,62 @@ func (k *keySet) add(key string) {
 	case k.count < len(k.few):
 		k.few[k.count] = key
 		k.count++
-	case k.more == nil:
-		k.more = map[string]bool{key: true}
 	default:
-		k.more[key] = true
+		if k.more == nil {
+			k.more = new(moreKeys)
+			k.more.recent = k.more.first[:0]
+		}
+		k.more.add(key)
 	}
 }
 
-// grow makes room for n more keys, if that saves growing step by step.
-func (k *keySet) grow(n int) {
-	if k.more == nil && k.count+n > len(k.few) {
-		k.more = make(map[string]bool, n)
-	}
+func (k *keySet) has(key string) bool {
+	return slices.Contains(k.few[:k.count], key) || (k.more != nil && (k.more.older[key] || slices.Contains(k.more.recent, key)))
 }
 
-func (k *keySet) has(key string) bool { return slices.Contains(k.few[:k.count], key) || k.more[key] }
-
-func (k *keySet) len() int { return k.count + len(k.more) }
+// len returns the number of keys, or somewhat more.
+func (k *keySet) len() int {
+	if k.more == nil {
+		return k.count
+	}
+	return k.count + len(k.more.older) + len(k.more.recent)
+}
 
 // list returns the keys. It is valid until the set changes.
 func (k *keySet) list() []string {
-	if len(k.more) == 0 {
+	if k.more == nil {
 		return k.few[:k.count]
 	}
-	return slices.AppendSeq(append(make([]string, 0, k.len()), k.few[:]...), maps.Keys(k.more))
+	list := append(make([]string, 0, k.len()), k.few[:]...)
+	for _, key := range k.more.recent {
+		if !k.more.older[key] {
+			list = append(list, key)
+		}
+	}
+	slices.Sort(list[k.count:])
+	return slices.AppendSeq(list[:k.count+len(slices.Compact(list[k.count:]))], maps.Keys(k.more.older))
+}
+
+// moreKeys are the keys of a larger set. Most sets are never searched, so keys get into the map only maxRecentKeys at a time.
+type moreKeys struct {
+	older  map[string]bool
+	recent []string   // possibly repeated
+	first  [14]string // the first memory of recent; fills a size class
+}
+
+const maxRecentKeys = 128
+
+func (m *moreKeys) add(key string) {
+	if m.recent = append(m.recent, key); len(m.recent) < maxRecentKeys {
+		return
+	}
+	if m.older == nil {
+		m.older = make(map[string]bool, len(m.recent))
+	}
+	for _, key := range m.recent {
+		m.older[key] = true
+	}
+	m.recent = m.recent[:0]
 }
 
 // joinSpans joins the spans of a large read set that overlap or touch, and sorts them. It must come after validatePartialReads, which

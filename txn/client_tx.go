@@ -52,6 +52,7 @@ type Tx struct {
 	ended error // error of further calls, nil while the transaction is open
 
 	leaseholder *server.Leaseholder // the local one of the latest request; may be nil
+	cursor      *localCursor        // may be nil
 	footprint   *cluster.Footprint  // nil unless the transaction is sampled
 	forwarding  *Forwarding         // may be nil
 

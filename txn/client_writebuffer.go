@@ -3,7 +3,6 @@ package txn
 import (
 	"errors"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -20,9 +19,7 @@ type writeBuffer struct {
 	fill         *packedRows // the span that Fill writes, instead of list
 	streamed     []*block    // the writes that Stream has sent to their shards
 
-	// Only a transaction that began at ReadCommitted has these.
-	since []hlc.Timestamp // for each of list: see writeSince
-	blind []meta.Span     // see WriteBlindly
+	since []hlc.Timestamp // for each of list, if the transaction began at ReadCommitted: see writeSince
 }
 
 // The write buffers of a client's transactions share ClientOptions.TotalBytes. If several are large at the same time, Stream sends

@@ -61,6 +61,17 @@ func Prepare(ctx context.Context, n *cluster.Node, txn id.Txn, promised []string
 	return err
 }
 
+// PrepareEarliest is Prepare for one write. It returns the timestamp that the leaseholder has chosen.
+func PrepareEarliest(ctx context.Context, n *cluster.Node, txn id.Txn, write mvcc.Write) (hlc.Timestamp, error) {
+	w := &protocol.WriteRequest{Txn: txn, Mode: protocol.ModePrepare, At: txn.Start, Writes: []mvcc.Write{write}}
+	b, err := n.Call(ctx, protocol.ServiceWrite, write.Key, w.Encode())
+	if err != nil {
+		return 0, err
+	}
+	reply, err := protocol.ParsePrepared(b)
+	return reply.TS, err
+}
+
 // LockVia acquires an exclusive lock for a transaction.
 func LockVia(ctx context.Context, n *cluster.Node, txn id.Txn, key string) error {
 	b, err := n.Call(ctx, protocol.ServiceLock, key, (&protocol.LockRequest{

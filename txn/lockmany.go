@@ -244,10 +244,18 @@ func (t *Tx) addLocksToReadSet(keys []string, skipped map[string]bool) {
 
 // lockShard sends q for the keys of one shard.
 func (t *Tx) lockShard(ctx context.Context, span meta.Span, keys []string, q protocol.LockManyRequest) ([]protocol.LockResult, error) {
-	q.ReadView, q.Keys = t.readView(), keys
-	q.Confined = !q.NoWait && t.isConfinedAt(q.Keys[0])
-	defer t.noteWaiting(q.Keys[0]).End()
-	return t.c.sendLocks(ctx, span, &q)
+	q.ReadView = t.readView()
+	q.Confined = !q.NoWait && t.isConfinedAt(keys[0])
+	defer t.noteWaiting(keys[0]).End()
+	if s := t.localLeaseholder(keys[0], keys[len(keys)-1]); s != nil && !q.Values && s.PrepareRead(ctx, q.At) == nil {
+		q.Keys = slices.Clone(keys) // or those of all callers would escape to the heap
+		if found, err := s.LockMany(ctx, &q); isFinal(err) {
+			return found, err
+		}
+	}
+	routed := q
+	routed.Keys = keys
+	return t.c.sendLocks(ctx, span, &routed)
 }
 
 // sendLocks sends a request to the shard of a span that has all its keys.

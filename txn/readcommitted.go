@@ -138,7 +138,7 @@ func (t *Tx) writeSince(w *mvcc.Write) hlc.Timestamp {
 		return t.at // a nested statement has locked a later version than this one has read
 	case guarded:
 		return g.since
-	case slices.ContainsFunc(t.buffer.blind, func(sp meta.Span) bool { return sp.Contains(w.Key) }):
+	case t.history != nil && slices.ContainsFunc(t.history.blind, func(sp meta.Span) bool { return sp.Contains(w.Key) }):
 		return protocol.Unguarded
 	case t.level == ReadCommitted:
 		return t.at
@@ -149,8 +149,8 @@ func (t *Tx) writeSince(w *mvcc.Write) hlc.Timestamp {
 // WriteBlindly lets later writes in [start, end) replace whatever others have written there since the snapshot, at ReadCommitted. It is
 // for keys that follow from another key which the transaction writes, as index entries do from their row.
 func (t *Tx) WriteBlindly(start, end string) {
-	if span := (meta.Span{Start: start, End: end}); t.guarding && !slices.Contains(t.buffer.blind, span) {
-		t.buffer.blind = append(t.buffer.blind, span)
+	if span := (meta.Span{Start: start, End: end}); t.guarding && !slices.Contains(t.keepHistory().blind, span) {
+		t.history.blind = append(t.history.blind, span)
 	}
 }
 
@@ -319,7 +319,7 @@ func (t *Tx) dropStreamedGuards(rest []mvcc.Write) {
 func (t *Tx) LockNew(ctx context.Context, keys []string) (exists map[string]bool, err error) {
 	todo := make([]string, 0, len(keys))
 	for _, key := range keys {
-		if _, wrote := t.buffer.latest[key]; !wrote && !t.buffer.wroteBlock(protocol.Point(key)) {
+		if _, wrote := t.buffer.latest[key]; !wrote && (len(t.buffer.streamed) == 0 || !t.buffer.wroteBlock(protocol.Point(key))) {
 			todo = append(todo, key)
 		}
 	}

@@ -88,12 +88,9 @@ func (t *Table) AppendRow(b []byte, values []value.Value) []byte {
 
 // isDecodableFromKey reports whether the key has the exact value of a column.
 func (t *Table) isDecodableFromKey(column int) bool {
-	if !t.Columns[column].Type.Kind.Exact() { // 1.0 is 1 there, and -0 is 0
-		return false
-	}
 	for _, i := range t.Key {
 		if i == column {
-			return true
+			return t.Columns[column].Type.Kind.Exact() // 1.0 is 1 there, and -0 is 0
 		}
 	}
 	return false
@@ -118,10 +115,10 @@ func (t *Table) Decode(key, data string, values []value.Value) error {
 	if rest != "" {
 		return row.ErrMalformed
 	}
-	n := 0
-	for i := range t.Columns {
-		if !t.isDecodableFromKey(i) {
-			n++
+	n := len(t.Columns)
+	for _, i := range t.Key {
+		if t.Columns[i].Type.Kind.Exact() {
+			n--
 		}
 	}
 	r, err := row.Read(data, n)

@@ -11,8 +11,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A short range of an integer key has few possible rows. Looking each of them up in the row cache costs less than a seek, and
-// much less than one in every bucket.
+// A short range of an integer key has few possible rows. A statement that changes them at another node locks all their keys, and gets the
+// rows with the locks. That saves the round trip of a fragment.
 
 // maxDenseKeys is up to how many keys that holds.
 const maxDenseKeys = 256

@@ -5,7 +5,7 @@
 // [Source]; the program does not know whether that is a replica on this node or reads over the
 // network. Fragments (see package plan) run on other nodes, through a [Remote].
 //
-// [CompileRows] compiles a query that reads a few rows by key into a [RowPlan], which needs no batches.
+// [CompileSmallQuery] compiles a query that reads few rows into a [RowPlan], which needs no batches.
 //
 // # Expressions
 //

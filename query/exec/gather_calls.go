@@ -39,7 +39,7 @@ func (g *gatherIter) planCalls() (calls []Call, buckets []int, err error) {
 		in.points, single = list, true
 	}
 	var dense intRange
-	if err == nil && len(list) > 0 && !list[0].isKey() {
+	if err == nil && len(list) > 0 && !list[0].isKey() && locksRange(in.Source, list) {
 		dense, err = o.access.denseRange(inner)
 	}
 	if o.program.recycle(inner); err != nil {

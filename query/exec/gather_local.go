@@ -24,6 +24,11 @@ type LocalSource interface {
 // A rangeLocker is a LocalSource whose Prefetch may also read given keys on other nodes, because it has to lock them.
 type rangeLocker interface{ LocksRange(first, last string) bool }
 
+func locksRange(source Source, list []span) bool {
+	locker, ok := source.(rangeLocker)
+	return ok && locker.LocksRange(list[0].start, list[len(list)-1].end)
+}
+
 const (
 	// maxLocalRows is up to how many rows one run on this node is faster than fragments.
 	maxLocalRows = 512
@@ -52,7 +57,7 @@ func (g *gatherIter) readsFewLocalRows(list []span, points int, dense intRange) 
 	if !g.access.isNarrow() && g.input.points == nil || g.access.stopsEarly && (len(list) == 1 || g.access.table.Index != 0 && g.access.Fixed == 0) {
 		return false, nil
 	}
-	if locker, ok := source.(rangeLocker); g.pause.Load() > 0 && !(ok && dense.count > 0 && locker.LocksRange(list[0].start, list[len(list)-1].end)) {
+	if g.pause.Load() > 0 && dense.count == 0 {
 		g.pause.Add(-1)
 		return false, nil
 	}

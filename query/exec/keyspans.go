@@ -28,6 +28,16 @@ type keyRanges struct {
 	values []expr
 	// hashed is true if values for columns of the key can select a bucket.
 	hashed bool
+	// first is the span of an index in its first bucket, which most have alone. A table keeps its own spans.
+	first span
+}
+
+// bucketSpan returns the span of the table in a bucket.
+func (k *keyRanges) bucketSpan(bucket int) (start, end string) {
+	if bucket == 0 && k.first.start != "" {
+		return k.first.start, k.first.end
+	}
+	return k.table.Span(bucket)
 }
 
 // keyRanges compiles ranges whose values are computed for rows with a layout.
@@ -49,9 +59,11 @@ type spanBuilder struct {
 	r *run
 	// located are the spans whose bucket is known. everywhere are those of the first bucket that all others have too.
 	located, everywhere []span
-	row                 int   // of r.bounds
-	whole               span  // the table in the bucket of the last span
-	canceled            error // of the context, if spans are missing because of it
+	row                 int           // of r.bounds
+	scalars             []value.Value // the values instead of r.bounds, unless it is nil
+	keys                *arena        // for the ends of the spans; may be nil
+	whole               span          // the table in the bucket of the last span
+	canceled            error         // of the context, if spans are missing because of it
 }
 
 // add adds the spans for some rows of a batch. It adds none if it returns an error.
@@ -89,6 +101,9 @@ func (b *spanBuilder) addAll() {
 }
 
 func (b *spanBuilder) valueOf(bound *plan.KeyBound) value.Value {
+	if b.scalars != nil {
+		return b.scalars[bound.N]
+	}
 	return b.r.bounds[bound.N].Value(b.row)
 }
 
@@ -200,7 +215,7 @@ func (b *spanBuilder) emit(k *plan.KeyRange, p keyPrefix) {
 		list = &b.everywhere
 	}
 	if b.whole.start == "" || b.whole.bucket != bucket {
-		b.whole.start, b.whole.end = t.Span(bucket)
+		b.whole.start, b.whole.end = b.bucketSpan(bucket)
 		b.whole.bucket = bucket
 	}
 	var buffer [128]byte
@@ -211,7 +226,7 @@ func (b *spanBuilder) emit(k *plan.KeyRange, p keyPrefix) {
 	s := b.whole
 	switch {
 	case p.fixed == len(t.Key) && !p.hasNull: // one row at most
-		s.end = string(append(prefix, 0))
+		s.end = b.keys.add(append(prefix, 0), sharedKeyBytes)
 		s.start = s.end[:len(prefix)]
 	case p.fixed == len(t.Key):
 		s = b.limit(prefix, nil, false)
@@ -258,7 +273,7 @@ func (b *spanBuilder) limit(prefix []byte, limits []*plan.KeyBound, nullable boo
 			low = append(low[:0], key...)
 		}
 	}
-	both := string(append(low, high...))
+	both := b.keys.add(append(low, high...), sharedKeyBytes)
 	return span{both[:len(low)], min(both[len(low):], b.whole.end), b.whole.bucket}
 }
 

@@ -4,23 +4,42 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A RowPlan runs a query one row at a time, without batches, fragments or iterators, whose setup costs more than a few rows do. It
-// exists for plans that begin with a short VALUES list, a short page or range, or the row at a primary or unique key, and continue with
-// filters, projections, and joins with further such rows. It is safe for concurrent use.
+// A RowPlan runs a query one row at a time, without batches, fragments or hash tables, whose setup costs more than a few rows do. Each
+// operator pushes its rows to the next, in slots that all share, and joins are nested loops. A run that exceeds its budget of rows, or
+// needs another node for several of them, ends with ErrNeedsProgram. It is safe for concurrent use.
 type RowPlan struct {
-	values  [][]rowAssignment // the rows of VALUES, or one empty row
-	page    *rowPage          // replaces them unless it is nil
-	steps   []rowStep         // for each of them
-	results []int             // slots
-	slots   int
-	calls   bool      // it calls functions of the session
-	idle    sync.Pool // of *rowRun
+	root  rowStep
+	width int // of a result row
+	rowShape
+	// pause is how many runs give up at once, after one has wasted its time.
+	pause atomic.Int32
+	idle  sync.Pool // of *rowRun
 }
+
+// A rowShape is what a run of compiled operators needs.
+type rowShape struct {
+	slots, states int
+	calls         bool // they call functions of the session
+	isBounded     bool // they read only single rows by key
+}
+
+const (
+	// maxRowPlanRows is the budget of rows and index entries that a run reads. Beyond it, batches repay their setup.
+	maxRowPlanRows = 1 << 10
+	// maxRowPlanBytes bounds their size, since a RowPlan accounts for no memory.
+	maxRowPlanBytes = 1 << 20
+	// pairsPerRow is how many pairs of buffered rows a join or a grouping compares for the price of reading one.
+	pairsPerRow = 16
+	// rowPlanPause is the pause of a plan that has given up.
+	rowPlanPause = 64
+)
 
 // A RowSource reads single rows.
 type RowSource interface {
@@ -28,12 +47,43 @@ type RowSource interface {
 	Row(ctx context.Context, key string, used Projection) (data []byte, found bool, err error)
 }
 
-// ErrNeedsProgram says that a RowPlan has met more large values than it reads, or that its page is not short and
-// local. It has called no function of the session yet.
-var ErrNeedsProgram = errors.New("exec: the row has large values")
+// A rangeSource is a RowSource for plans that read several rows. It reads only what is on this node.
+type rangeSource interface {
+	LockingSource
+	// IsRemote reports whether reading the keys from first to last can need messages.
+	IsRemote(first, last string) bool
+	// ReadRange calls visit for the first or the last n rows in [start, end), in ascending order. Its arguments are valid during the call.
+	// The rows count only if it returns true.
+	ReadRange(ctx context.Context, start, end string, n int, last bool, visit func(key string, data []byte)) (bool, error)
+}
 
-// A rowStep works on the slots of the current row, and reports whether the row goes on.
-type rowStep func(r *rowRun) (bool, error)
+// ErrNeedsProgram says that a RowPlan has met more rows or large values than it reads, or rows on other nodes. It has called no function
+// with an effect yet.
+var ErrNeedsProgram = errors.New("exec: the query needs the vectorized executor")
+
+// A rowStep works on the slots of the current row.
+type rowStep func(r *rowRun) error
+
+// A rowOp is a compiled operator.
+type rowOp struct {
+	run rowStep // calls emit for each of its rows
+	// emit is set by the operator above. It ends the run early by an enoughRows.
+	emit     rowStep
+	isSingle bool // a run has at most one row
+}
+
+// An enoughRows ends the input of the operator that has created it. Its size gives each one its own address.
+type enoughRows struct{ _ byte }
+
+func (*enoughRows) Error() string { return "exec: the remaining rows are not needed" }
+
+// consume runs an input, whose emit may return e.
+func (e *enoughRows) consume(r *rowRun, input *rowOp) error {
+	if err := input.run(r); err != error(e) { //nolint:errorlint // it is never wrapped
+		return err
+	}
+	return nil
+}
 
 // A rowAssignment computes a slot.
 type rowAssignment struct {
@@ -41,72 +91,110 @@ type rowAssignment struct {
 	expr rowExpr
 }
 
+// A rowState is what one operator or subquery keeps during a run. An operator never runs within itself, so it needs only one.
+type rowState struct {
+	count, skip, limit int64
+	flag               bool
+	rows               []value.Value // buffered ones, of the operator's width
+	order              []int32       // their positions, sorted
+	stored             []storedRow
+	spans              []span
+	groups             []rowAccumulator
+}
+
+// maxKeptValues bounds a buffer that a run leaves to the next.
+const maxKeptValues = 1 << 10
+
+// reset drops what the state refers to, and keeps its smaller buffers.
+func (s *rowState) reset() {
+	s.flag, s.rows, s.stored, s.spans, s.groups = false, emptied(s.rows), emptied(s.stored), emptied(s.spans), emptied(s.groups)
+}
+
+func emptied[T any](list []T) []T {
+	if cap(list) > maxKeptValues {
+		return nil
+	}
+	clear(list[:cap(list)])
+	return list[:0]
+}
+
 // A rowRun is one execution of a RowPlan.
 type rowRun struct {
 	run
 	source  RowSource
-	page    *pageRun // nil unless the plan has a page
+	ranges  rangeSource // the same; nil if the plan is bounded
 	built   buildMeter
 	slots   []value.Value // the columns of the current row
 	stack   []value.Value // the arguments of the calls in progress
-	key     []byte
-	results [][]value.Value
+	states  []rowState
 	failure error // see integerExpr
 
-	largeBytes uint64 // of the large values that it has read
+	results     []value.Value // all columns of each row
+	resultCount int
+
+	key        []byte
+	keys, data arena
+	reading    *rowState                     // gets the rows of keepFunc
+	keepFunc   func(key string, data []byte) // the method value keep, kept to allocate it once
+
+	pairsLeft, bytesLeft int    // of its budget
+	largeBytes           uint64 // of the large values that it has read
 }
 
 // CallsSession reports whether Run needs Input.Calls.
 func (p *RowPlan) CallsSession() bool { return p.calls }
 
+// BeginsWithPage reports whether the plan can read several rows of a table, so that any run may end with ErrNeedsProgram. Other plans read
+// single rows by key, on any node.
+func (p *RowPlan) BeginsWithPage() bool { return !p.isBounded }
+
 // Run returns the rows of the query. Of in it uses Params, Now, Memory, Calls and Variables.
 func (p *RowPlan) Run(ctx context.Context, in *Input, source RowSource) ([][]value.Value, error) {
+	var ranges rangeSource
+	if !p.isBounded {
+		ranges, _ = source.(rangeSource)
+		if ranges == nil || (p.pause.Load() > 0 && p.pause.Add(-1) >= 0) {
+			return nil, ErrNeedsProgram
+		}
+	}
 	r, ok := p.idle.Get().(*rowRun)
 	if !ok {
-		r = &rowRun{slots: make([]value.Value, p.slots)}
-		r.input, r.meter, r.ownInput.Bucket = &r.ownInput, &r.built, -1
+		r = &rowRun{slots: make([]value.Value, p.slots), states: make([]rowState, p.states)}
+		r.input, r.meter, r.ownInput.Bucket, r.keepFunc = &r.ownInput, &r.built, -1, r.keep
 	}
-	r.ctx, r.poller, r.source = ctx, interrupt.NewPoller(ctx), source
+	r.ctx, r.poller, r.source, r.ranges = ctx, interrupt.NewPoller(ctx), source, ranges
 	r.ownInput.Params, r.ownInput.Now, r.ownInput.Memory, r.ownInput.Calls = in.Params, in.Now, in.Memory, in.Calls
 	r.ownInput.Variables = in.Variables
+	r.pairsLeft, r.bytesLeft = pairsPerRow*shortcut.RowPlan.Limit(maxRowPlanRows), maxRowPlanBytes
 	defer p.recycle(r)
-	if p.page != nil {
-		return p.runPage(r)
-	}
-	for _, row := range p.values {
-		if err := r.assign(row); err != nil {
-			return nil, err
+	if err := p.root(r); err != nil {
+		if errors.Is(err, ErrNeedsProgram) && !p.isBounded {
+			p.pause.Store(int32(shortcut.RowPlan.Limit(rowPlanPause)))
 		}
-		if err := p.finishRow(r, p.steps); err != nil {
-			return nil, err
-		}
+		return nil, err
 	}
-	return r.results, ctx.Err()
+	return r.copyResults(p.width), ctx.Err()
 }
 
-// runSteps reports whether the current row passes some steps.
-func runSteps(r *rowRun, steps []rowStep) (bool, error) {
-	for _, step := range steps {
-		if passes, err := step(r); !passes || err != nil {
-			return false, err
-		}
+// copyResults returns the rows in memory of their own.
+func (r *rowRun) copyResults(width int) [][]value.Value {
+	if r.resultCount == 0 {
+		return nil
 	}
-	return true, nil
+	rows, all := make([][]value.Value, r.resultCount), make([]value.Value, len(r.results))
+	copy(all, r.results)
+	for i := range rows {
+		rows[i] = all[i*width:][:width:width]
+	}
+	return rows
 }
 
-// finishRow runs the last steps for the current row, and adds it to the results unless one of them drops it.
-func (p *RowPlan) finishRow(r *rowRun, steps []rowStep) error {
-	if passes, err := runSteps(r, steps); !passes {
-		return err
+// spend charges the budget for some pairs of rows. A bounded plan has none.
+func (r *rowRun) spend(pairs int) error {
+	r.pairsLeft -= pairs
+	if (r.pairsLeft < 0 || r.bytesLeft < 0) && r.ranges != nil {
+		return ErrNeedsProgram
 	}
-	out := r.page.newRow(len(p.results))
-	for i, slot := range p.results {
-		out[i] = r.slots[slot]
-	}
-	if r.results == nil {
-		r.results = make([][]value.Value, 0, len(p.values))
-	}
-	r.results = append(r.results, out)
 	return nil
 }
 
@@ -119,14 +207,35 @@ func (r *rowRun) assign(list []rowAssignment) (err error) {
 	return nil
 }
 
+// save appends some slots to a buffer.
+func (r *rowRun) save(buffer []value.Value, slots []int) []value.Value {
+	for _, slot := range slots {
+		buffer = append(buffer, r.slots[slot])
+	}
+	return buffer
+}
+
+// restore is the inverse of save, for the row at the start of saved.
+func (r *rowRun) restore(saved []value.Value, slots []int) {
+	for i, slot := range slots {
+		r.slots[slot] = saved[i]
+	}
+}
+
 // recycle releases the memory of a run, and keeps its buffers for the next one.
 func (p *RowPlan) recycle(r *rowRun) {
 	r.release()
-	r.largeBytes = 0
 	clear(r.slots)
-	clear(r.stack[:cap(r.stack)])
+	for i := range r.states {
+		r.states[i].reset()
+	}
+	clear(r.results)
+	if r.results = r.results[:0]; cap(r.results) > maxKeptValues {
+		r.results = nil
+	}
+	r.stack, r.resultCount, r.largeBytes = emptied(r.stack), 0, 0
 	r.ownInput.Params, r.ownInput.Calls, r.ownInput.Variables = nil, nil, nil
-	r.ctx, r.poller, r.source, r.built, r.stack, r.results = nil, interrupt.Poller{}, nil, buildMeter{}, r.stack[:0], nil
+	r.ctx, r.poller, r.source, r.ranges, r.built = nil, interrupt.Poller{}, nil, nil, buildMeter{}
 	if !r.wide {
 		p.idle.Put(r)
 	}

@@ -12,7 +12,7 @@ import (
 // Only the ones that skip arguments have a second implementation here.
 type rowExpr func(r *rowRun) (value.Value, error)
 
-// expr compiles an expression. It returns nil for a subquery.
+// expr compiles an expression.
 func (c *rowCompiler) expr(x *plan.Expr) rowExpr {
 	k := kindOf(x.Type)
 	switch x.Op {
@@ -20,6 +20,13 @@ func (c *rowCompiler) expr(x *plan.Expr) rowExpr {
 		v := asKind(x.Value, k)
 		return func(*rowRun) (value.Value, error) { return v, nil }
 	case plan.Param:
+		if own := x.N - 1 - c.params; own >= 0 {
+			if own >= len(c.ownParams) {
+				return nil
+			}
+			slot := c.ownParams[own]
+			return func(r *rowRun) (value.Value, error) { return asKind(r.slots[slot], k), nil }
+		}
 		if c.lazy {
 			return func(r *rowRun) (value.Value, error) {
 				v, err := r.input.Variables.Value(x.N)
@@ -34,13 +41,13 @@ func (c *rowCompiler) expr(x *plan.Expr) rowExpr {
 		if !known {
 			return nil
 		}
-		return func(r *rowRun) (value.Value, error) { return r.slots[slot], nil }
+		return slotValue(slot)
 	case plan.Exists, plan.Scalar, plan.AnyOf, plan.AllOf:
-		return nil
+		return c.subquery(x)
 	case plan.Let:
 		return c.let(x)
 	}
-	if isIntegerOperator(x) {
+	if isIntegerOperator(x) || isIntegerOr(x) {
 		return c.integerValue(x)
 	}
 	args := make([]rowExpr, len(x.Args))
@@ -57,12 +64,20 @@ func (c *rowCompiler) expr(x *plan.Expr) rowExpr {
 	case plan.Coalesce:
 		return rowCoalesce(args, k)
 	}
-	c.plan.calls = c.plan.calls || x.Op == plan.Call && x.Func.Session
+	if x.Op == plan.Call && x.Func.Session {
+		c.plan.calls = true
+		if x.Func.Volatile || x.Func.User != nil {
+			c.effects++
+		}
+	}
 	return withArrayVariable(x, args, func(r *rowRun) (value.Value, error) { return r.call(x, args, k) })
 }
 
 func (c *rowCompiler) let(x *plan.Expr) rowExpr {
 	bound := []rowAssignment{{c.addSlots(1), c.expr(x.Args[0])}}
+	if c.slotOf == nil { // see CompileExpression
+		c.slotOf = map[plan.ID]int{}
+	}
 	c.slotOf[x.ID] = bound[0].slot
 	body := c.expr(x.Args[1])
 	if bound[0].expr == nil || body == nil {

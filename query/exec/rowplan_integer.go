@@ -23,7 +23,11 @@ func isIntegerOperator(x *plan.Expr) bool {
 	return x.Op == plan.Compare || x.Op == plan.Calculate && len(x.Args) == 2 && x.Args[0].Kind() == x.Kind() || plan.WithoutWidening(x) != x
 }
 
-// integerValue compiles an expression for which isIntegerOperator is true.
+func isIntegerOr(x *plan.Expr) bool {
+	return x.Op == plan.Or && !slices.ContainsFunc(x.Args, func(a *plan.Expr) bool { return !isIntegerOperator(a) })
+}
+
+// integerValue compiles an expression for which isIntegerOperator or isIntegerOr is true.
 func (c *rowCompiler) integerValue(x *plan.Expr) rowExpr {
 	e, k := c.integer(x), x.Kind()
 	if e == nil {
@@ -50,7 +54,7 @@ func (r *rowRun) takeFailure() (err error) {
 	return err
 }
 
-// integer compiles any expression of an integer or boolean type. It returns nil for a subquery.
+// integer compiles any expression of an integer or boolean type.
 func (c *rowCompiler) integer(x *plan.Expr) integerExpr {
 	switch {
 	case plan.WithoutWidening(x) != x:
@@ -61,6 +65,17 @@ func (c *rowCompiler) integer(x *plan.Expr) integerExpr {
 	case x.Op == plan.Param && c.lazy:
 		param := x.N
 		return func(r *rowRun) (int64, bool) { return r.input.Variables.Integer(param) }
+	case x.Op == plan.Param && x.N <= c.params && x.Kind().Integer():
+		at := x.N - 1
+		return func(r *rowRun) (int64, bool) { return r.input.Params[at].Int(), !r.input.Params[at].IsNull() }
+	case x.Op == plan.Column:
+		slot, known := c.slotOf[x.ID]
+		if !known {
+			return nil
+		}
+		return func(r *rowRun) (int64, bool) { return r.slots[slot].Int(), !r.slots[slot].IsNull() }
+	case isIntegerOr(x):
+		return c.integerOr(x.Args)
 	case isIntegerOperator(x):
 		left, right := c.integer(x.Args[0]), c.integer(x.Args[1])
 		if left == nil || right == nil {
@@ -78,6 +93,27 @@ func (c *rowCompiler) integer(x *plan.Expr) integerExpr {
 			r.failure = err
 		}
 		return v.Int(), err == nil && !v.IsNull()
+	}
+}
+
+// integerOr compiles an OR of comparisons, such as an IN list.
+func (c *rowCompiler) integerOr(list []*plan.Expr) integerExpr {
+	terms := make([]integerExpr, len(list))
+	for i, x := range list {
+		if terms[i] = c.integer(x); terms[i] == nil {
+			return nil
+		}
+	}
+	return func(r *rowRun) (int64, bool) {
+		isKnown := true
+		for _, term := range terms {
+			n, ok := term(r)
+			if (ok && n != 0) || r.failure != nil {
+				return n, ok
+			}
+			isKnown = isKnown && ok
+		}
+		return 0, isKnown
 	}
 }
 

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"context"
+	"math"
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
@@ -84,7 +85,7 @@ type Expression struct {
 
 // CompileExpression compiles an expression without columns. It returns nil if that has a subquery.
 func CompileExpression(x *plan.Expr) *Expression {
-	c := rowCompiler{plan: new(RowPlan), slotOf: map[plan.ID]int{}, lazy: true}
+	c := rowCompiler{lazy: true, params: math.MaxInt32}
 	e := &Expression{kind: x.Kind()}
 	if isLeaf := x.Op == plan.Constant || x.Op == plan.Param; isIntegerOperator(x) || isLeaf && (e.kind.Integer() || e.kind == value.Bool) {
 		e.integer = c.integer(x)

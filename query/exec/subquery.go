@@ -6,7 +6,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/row"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -129,7 +128,7 @@ func (q *subquery) scalar(r *run, outer []value.Value) (v value.Value, err error
 	err = q.run(r, outer, func(b *batch.Batch) error {
 		rows := b.SelectedRows()
 		if some || len(rows) > 1 {
-			return sqlstate.New(sqlstate.CardinalityViolation, "more than one row returned by a subquery used as an expression")
+			return errSeveralRows()
 		}
 		v, some = b.Columns[0].Value(int(rows[0])), true
 		return nil

@@ -164,14 +164,40 @@ type decimalSum struct {
 	mean bool
 
 	rowsAtScale int64 // rows with that scale
+	// recent is the sum of recentRows further rows of one scale, which needs no allocation.
+	recent     value.Decimal
+	recentRows int64
 }
 
 func (s *decimalSum) Add(a []value.Value) error {
+	if d := a[0].Decimal(); a[0].Kind() == value.Numeric && !d.Wide() && (s.recentRows == 0 || d.Scale() == s.recent.Scale()) {
+		if sum, ok := s.recent.TryAdd(d); ok {
+			s.recent = sum
+			s.recentRows++
+			return nil
+		}
+	}
 	s.add(a[0].Number())
 	return nil
 }
 
-func (s *decimalSum) Remove(a []value.Value) bool { return s.remove(a[0].Number()) }
+// addRecent moves the recent rows to the sum.
+func (s *decimalSum) addRecent() {
+	if s.recentRows == 0 {
+		return
+	}
+	s.add(value.NewDecimal(s.recent).Number())
+	s.rows += s.recentRows - 1
+	if s.recent.Scale() == s.sum.Scale() {
+		s.rowsAtScale += s.recentRows - 1
+	}
+	s.recent, s.recentRows = value.Decimal{}, 0
+}
+
+func (s *decimalSum) Remove(a []value.Value) bool {
+	s.addRecent()
+	return s.remove(a[0].Number())
+}
 
 // add adds a row.
 func (s *decimalSum) add(n numeric.Number) {
@@ -201,6 +227,10 @@ func (s *decimalSum) remove(n numeric.Number) bool {
 
 // Result returns the sum or the mean, NULL without rows.
 func (s *decimalSum) Result() (value.Value, error) {
+	if s.rows == 0 && s.recentRows > 0 && !s.mean {
+		return value.NewDecimal(s.recent), nil
+	}
+	s.addRecent()
 	switch {
 	case s.rows == 0:
 		return value.Value{}, nil

@@ -68,6 +68,9 @@ func parseOptions(text string) map[string]string {
 // reportSettings reports all settings to the client, or only those that have changed. It also updates the text style and
 // the timeouts of the connection.
 func (c *conn) reportSettings(all bool) {
+	if !c.session.HasChangedSettings() && !all {
+		return
+	}
 	for i, name := range reportedNames {
 		if text := c.session.Setting(name); all || text != c.reportedSettings[i] {
 			c.reportedSettings[i] = text

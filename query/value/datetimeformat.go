@@ -62,12 +62,25 @@ func (in Locale) AppendDateTime(b []byte, v Value) []byte {
 func (in Locale) appendDate(b []byte, year, month, day int) []byte {
 	switch {
 	case in.Style == ISODates:
-		return fmt.Appendf(b, "%04d-%02d-%02d", year, month, day)
+		b = appendDigits(b, uint64(year), 4)
+		b = appendDigits(append(b, '-'), uint64(month), 2)
+		return appendDigits(append(b, '-'), uint64(day), 2)
 	case in.Style == GermanDates || in.Order == DayMonthYear:
 		month, day = day, month
 	}
 	separator := [...]byte{SQLDates: '/', PostgresDates: '-', GermanDates: '.'}[in.Style]
 	return fmt.Appendf(b, "%02d%c%02d%c%04d", month, separator, day, separator, year)
+}
+
+// appendDigits appends a number with leading zeros, up to a width of at least 1. Package fmt would take ten times as long.
+func appendDigits(b []byte, n uint64, width int) []byte {
+	var digits [20]byte
+	at := len(digits)
+	for ; n > 0 || len(digits)-at < width; n /= 10 {
+		at--
+		digits[at] = byte('0' + n%10)
+	}
+	return append(b, digits[at:]...)
 }
 
 // appendOffset appends how many seconds a zone is ahead of UTC, as +hh, +hh:mm or +hh:mm:ss.
@@ -79,7 +92,7 @@ func appendOffset(b []byte, seconds int64) []byte {
 	case seconds < 0:
 		sign, seconds = '-', -seconds
 	}
-	b = fmt.Appendf(append(b, sign), "%02d", seconds/3600)
+	b = appendDigits(append(b, sign), uint64(seconds/3600), 2)
 	for _, part := range []int64{seconds / 60 % 60, seconds % 60} {
 		if part != 0 || seconds%60 != 0 {
 			b = fmt.Appendf(b, ":%02d", part)

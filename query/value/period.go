@@ -139,9 +139,11 @@ func (p Period) String() string {
 // appendClock appends a time as hh:mm:ss with a fraction if there is one. Hours can exceed 24.
 func appendClock(b []byte, us uint64) []byte {
 	seconds, us := us/microsPerSecond, us%microsPerSecond
-	b = fmt.Appendf(b, "%02d:%02d:%02d", seconds/3600, seconds/60%60, seconds%60)
+	b = appendDigits(b, seconds/3600, 2)
+	b = appendDigits(append(b, ':'), seconds/60%60, 2)
+	b = appendDigits(append(b, ':'), seconds%60, 2)
 	if us != 0 {
-		b = fmt.Appendf(b, ".%06d", us)
+		b = appendDigits(append(b, '.'), us, 6)
 		for b[len(b)-1] == '0' {
 			b = b[:len(b)-1]
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/tidwall/btree"
 
@@ -21,6 +22,7 @@ type Options struct {
 // A Manager manages the latches of one shard. Use New.
 type Manager struct {
 	maxWaiting int
+	writers    atomic.Int32 // the sets with another mode than Read; changes under mu
 
 	mu          sync.Mutex
 	closed      error               // guarded by mu; the argument of Close, nil before
@@ -94,6 +96,25 @@ func (m *Manager) Acquire(ctx context.Context, want []Want) (Guard, error) {
 	m.park(s)
 	m.mu.Unlock()
 	return m.await(ctx, s)
+}
+
+// IsFreeToRead reports whether a request to read [start, end) would not wait now. An empty end means only the key start. It costs nothing
+// while the shard has no writer.
+func (m *Manager) IsFreeToRead(start, end string) bool {
+	if m.writers.Load() == 0 {
+		return true
+	}
+	w, isFree := Point(start, Read), true
+	if end != "" {
+		w = Span(start, end, Read)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for o := m.spans.head; o != nil && m.strongSpans > 0; o = o.next {
+		isFree = isFree && !o.conflicts(w)
+	}
+	m.eachConflictingPoint(w, func(*latch) { isFree = false })
+	return isFree
 }
 
 // await waits until a parked set has its latches.

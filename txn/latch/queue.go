@@ -10,6 +10,7 @@ type set struct {
 	// Guarded by the mutex of the manager.
 	seq        uint64   // 0: released
 	latches    []latch  // linked into lines, so it must not be reallocated
+	writes     bool     // it counts in Manager.writers
 	count      int      // latches that block it: see invariant 2
 	err        error    // from Close, which has removed the set
 	watchers   []*drain // drains that wait for its latches, once for each latch
@@ -74,6 +75,9 @@ func (m *Manager) enqueueSet(want []Want) *set {
 	s.seq = m.seq
 	if cap(s.latches) < len(want) {
 		s.latches = make([]latch, 0, len(want))
+	}
+	if s.writes = slices.ContainsFunc(want, func(w Want) bool { return w.Mode != Read }); s.writes {
+		m.writers.Add(1)
 	}
 	for _, w := range want {
 		if w.span {
@@ -148,6 +152,9 @@ func (m *Manager) eachConflictingPoint(w Want, visit func(*latch)) {
 // remove removes a set, granted or not, and grants the sets that only it has blocked. It also ends the calls of Wait that
 // waited only for it. The caller holds mu.
 func (m *Manager) remove(s *set) {
+	if s.writes {
+		m.writers.Add(-1)
+	}
 	for i := range s.latches {
 		x := &s.latches[i]
 		if x.span {

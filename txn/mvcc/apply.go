@@ -149,6 +149,7 @@ func (a *applier) commit(index, term uint64) error {
 		return err
 	}
 	a.updateCache()
+	s.intentKeys.Store(int64(intentTreeOf(s).Len()))
 	if invariant.Enabled {
 		s.assertAdvances(&a.state)
 	}
@@ -398,7 +399,7 @@ func (a *applier) versionExists(o *operation) (bool, error) {
 		return v.TS == o.ts && v.Writer == o.txn.Key, nil
 	}
 	// The cache differs between replicas, so it may only confirm what Pebble has on all of them.
-	if v, ok := a.s.cachedVersion(rowcache.Owner(a.s.cacheOwner.Load()), o.write.Key, a.value[:0]); ok && v.Exists() && v.TS == o.ts && v.Writer == o.txn.Key {
+	if v, ok := a.s.cachedVersion(o.write.Key, a.value[:0], &rowcache.Read{}); ok && v.Exists() && v.TS == o.ts && v.Writer == o.txn.Key {
 		return true, nil
 	}
 	b, err := a.s.get(appendVersion(nil, a.space, o.write.Key, o.ts))

@@ -11,7 +11,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
-	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
@@ -25,6 +24,8 @@ const (
 	minDeadKeys = 32
 	// maxDeadSpans bounds the list, which is cleared when it is full.
 	maxDeadSpans = 1 << 12
+	// maxDeadSpanKeyBytes bounds their memory.
+	maxDeadSpanKeyBytes = 128
 	// deadSpanAge is how much older than a new span two others must be to merge. The result is of no use to readers before the later of
 	// them.
 	deadSpanAge = 2 * time.Second
@@ -34,9 +35,9 @@ const (
 type deadSpans struct {
 	isUsed  atomic.Bool // the list has had a span
 	mu      sync.Mutex
-	owner   rowcache.Owner // guarded by mu; the list is valid as long as the store has it
-	list    []deadSpan     // guarded by mu; sorted and disjoint
-	tickets uint64         // guarded by mu
+	epoch   uint64     // guarded by mu; the list is valid as long as the store has it
+	list    []deadSpan // guarded by mu; sorted and disjoint
+	tickets uint64     // guarded by mu
 }
 
 // A deadSpan has no row at the timestamp since or later.
@@ -52,10 +53,10 @@ func (d *deadSpans) find(key string) int {
 }
 
 // skip returns the end of the dead spans from a key on, for a read at a timestamp. That is the key itself if there is none.
-func (d *deadSpans) skip(owner rowcache.Owner, key string, at hlc.Timestamp) string {
+func (d *deadSpans) skip(epoch uint64, key string, at hlc.Timestamp) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for i := d.find(key); d.owner == owner && i < len(d.list); i++ {
+	for i := d.find(key); d.epoch == epoch && i < len(d.list); i++ {
 		s := &d.list[i]
 		if s.start > key || s.ticket != 0 || s.since > at {
 			break
@@ -66,11 +67,11 @@ func (d *deadSpans) skip(owner rowcache.Owner, key string, at hlc.Timestamp) str
 }
 
 // skipBackward returns the start of the dead spans that reach up to a key, at any timestamp. That is the key itself if there is none.
-func (d *deadSpans) skipBackward(owner rowcache.Owner, key string) string {
+func (d *deadSpans) skipBackward(epoch uint64, key string) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	i := d.find(key)
-	if d.owner != owner || i == len(d.list) || d.list[i].start > key {
+	if d.epoch != epoch || i == len(d.list) || d.list[i].start > key {
 		return key
 	}
 	for i > 0 && d.list[i-1].end == d.list[i].start {
@@ -80,17 +81,17 @@ func (d *deadSpans) skipBackward(owner rowcache.Owner, key string) string {
 }
 
 // reserve adds the part of a span before the first known one, to be verified. It returns its end, and 0 as the ticket if there is none.
-func (d *deadSpans) reserve(owner rowcache.Owner, start, end string) (_ string, ticket uint64) {
+func (d *deadSpans) reserve(epoch uint64, start, end string) (_ string, ticket uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if owner > d.owner || len(d.list) >= shortcut.DeadSpans.Limit(maxDeadSpans) {
-		d.owner, d.list = max(owner, d.owner), nil
+	if epoch > d.epoch || len(d.list) >= shortcut.DeadSpans.Limit(maxDeadSpans) {
+		d.epoch, d.list = max(epoch, d.epoch), nil
 	}
 	i := d.find(start)
 	if i < len(d.list) {
 		end = min(end, d.list[i].start)
 	}
-	if owner != d.owner || start >= end || max(len(start), len(end)) > maxEmptySpanKeyBytes {
+	if epoch != d.epoch || start >= end || max(len(start), len(end)) > maxDeadSpanKeyBytes {
 		return end, 0
 	}
 	d.tickets++
@@ -165,7 +166,7 @@ func (s *Store) markDead(start, end string) error {
 	if s.e.rows == nil || !shortcut.DeadSpans.On() { // without the row cache nothing reports the writes
 		return nil
 	}
-	end, ticket := s.dead.reserve(rowcache.Owner(s.cacheOwner.Load()), start, end)
+	end, ticket := s.dead.reserve(s.cacheEpoch.Load(), start, end)
 	if ticket == 0 {
 		return nil
 	}
@@ -219,7 +220,7 @@ func (run *deadRun) add(s *Store, key string, at hlc.Timestamp) string {
 
 // skipDead returns the end of the dead spans from a key on for a read at a timestamp, or "" if there is none.
 func (s *Store) skipDead(key string, at hlc.Timestamp) string {
-	if next := s.dead.skip(rowcache.Owner(s.cacheOwner.Load()), key, at); shortcut.DeadSpans.Take(next != key) {
+	if next := s.dead.skip(s.cacheEpoch.Load(), key, at); shortcut.DeadSpans.Take(next != key) {
 		if invariant.Enabled {
 			s.assertDead(key, at)
 		}

@@ -1,9 +1,14 @@
 package mvcc
 
 import (
+	"context"
+	"math"
+	"slices"
+
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
 )
 
 // AppendLay is AppendIntent.
@@ -62,3 +67,23 @@ const FormatFill = meta.FormatFill
 //
 // Deprecated: use [meta.FormatLockTables].
 const FormatLockTables = meta.FormatLockTables
+
+// KnowsEmpty reports whether the row cache knows that the store has no version in some bounded spans.
+//
+// Deprecated: A scan of the row cache finds that out.
+func (s *Store) KnowsEmpty(spans []meta.Span) bool {
+	return !slices.ContainsFunc(spans, func(sp meta.Span) bool {
+		outcome, _ := s.cache.Scan(&rowcache.Scan{Start: sp.Start, End: sp.End, Rows: 1, MaxBytes: math.MaxInt}) // any version is too new for it
+		return outcome != rowcache.Complete
+	})
+}
+
+// LearnEmpty loads the beginnings of some bounded spans into the row cache.
+//
+// Deprecated: A scan of the row cache does so.
+func (s *Store) LearnEmpty(spans []meta.Span) (err error) {
+	for i := 0; err == nil && i < len(spans); i++ {
+		err = s.loadRange(context.Background(), spans[i].Start, spans[i].End, 0)
+	}
+	return err
+}

@@ -2,6 +2,7 @@ package mvcc
 
 import (
 	"bytes"
+	"maps"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
@@ -21,7 +22,7 @@ func (s *Store) assertAdvances(next *State) {
 
 // betweenBatches calls check with a reader whose reads are not counted. It does nothing while a batch is being applied, because the
 // caches then lag behind Pebble.
-func (s *Store) betweenBatches(check func(*Reader, rowcache.Owner)) {
+func (s *Store) betweenBatches(check func(*Reader, uint64)) {
 	if !s.mu.TryRLock() {
 		return
 	}
@@ -34,14 +35,14 @@ func (s *Store) betweenBatches(check func(*Reader, rowcache.Owner)) {
 		return
 	}
 	defer r.Close()
-	check(r, rowcache.Owner(s.cacheOwner.Load()))
+	check(r, s.cacheEpoch.Load())
 	r.reads = stats.Reads{}
 }
 
 // assertCached asserts that the row cache has the newest version of a key, if it has any. It may keep a tombstone that is collected.
 func (s *Store) assertCached(key string) {
-	s.betweenBatches(func(r *Reader, owner rowcache.Owner) {
-		cached, isCached := s.cachedVersion(owner, key, nil)
+	s.betweenBatches(func(r *Reader, _ uint64) {
+		cached, isCached := s.cachedVersion(key, nil, &rowcache.Read{})
 		stored, isCommitted, err := r.newest(key)
 		if !isCached || err != nil || !r.claim.span.Contains(key) {
 			return
@@ -55,24 +56,36 @@ func (s *Store) assertCached(key string) {
 	})
 }
 
-// assertEmpty asserts that the empty span with a key, if there is one, has no version from that key on.
-func (s *Store) assertEmpty(e *emptySpans, key string) {
-	s.betweenBatches(func(r *Reader, owner rowcache.Owner) {
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		if at, contains := e.find(key); contains && e.owner == owner {
-			_ = r.Last(key, e.list[at].before, func(found string, _ *Version) bool {
-				invariant.Always(false, "shard %d: key %q has a version in an empty span", s.id, found)
-				return false
-			})
+// assertScanned asserts that a scan of the row cache has the rows of the store, unless a batch has changed these since writes.
+func (s *Store) assertScanned(scan *rowcache.Scan, writes uint64) {
+	s.betweenBatches(func(r *Reader, _ uint64) {
+		start, end, cached := scan.Start, scan.End, map[string]string{}
+		for i := range scan.Len() {
+			key, row := scan.Row(i)
+			cached[key] = string(CachedValue(row))
+			if i+1 == scan.Rows && scan.Backward {
+				start = key
+			} else if i+1 == scan.Rows {
+				end = key + "\x00"
+			}
+		}
+		stored := map[string]string{}
+		err := r.Last(start, end, func(key string, v *Version) bool {
+			if v.Exists() {
+				stored[key] = string(v.Value)
+			}
+			return true
+		})
+		if err == nil && s.cache.Writes() == writes && r.claim.span.Contains(end) && !maps.Equal(cached, stored) {
+			invariant.Always(false, "shard %d: [%q, %q): the row cache has %q, the store %q", s.id, start, end, cached, stored)
 		}
 	})
 }
 
 // assertDead asserts that a scan at a timestamp misses no row in the dead spans from a key on.
 func (s *Store) assertDead(key string, at hlc.Timestamp) {
-	s.betweenBatches(func(r *Reader, owner rowcache.Owner) {
-		_ = r.Last(key, s.dead.skip(owner, key, at), func(found string, v *Version) bool {
+	s.betweenBatches(func(r *Reader, epoch uint64) {
+		_ = r.Last(key, s.dead.skip(epoch, key, at), func(found string, v *Version) bool {
 			invariant.Always(v.Deleted && v.TS <= at, "shard %d: key %q is in a dead span at %v, and was written at %v", s.id, found, at, v.TS)
 			return true
 		})

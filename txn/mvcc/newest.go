@@ -3,6 +3,7 @@ package mvcc
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -11,12 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
-// Most reads want the newest version of one key. The row cache answers them without a search of Pebble's memtables and
-// levels. It also knows keys without a version. It never has a key with an open provisional version, so the outcome of a large
-// transaction does not concern it.
-
-// readAheadKeys is how many of the following keys a miss adds while the cache has room. A step costs a small fraction of a seek.
-const readAheadKeys = 64
+// Most reads want the newest versions of one key or a short range. The row cache answers them without a search of Pebble's memtables and
+// levels. It never has a key with an open provisional version, so the outcome of a large transaction does not concern it.
 
 // Newest returns the newest committed version of a key, which is zero if there is none. The value is a copy, in the
 // memory of buf if it fits. ok is false if the key has an open provisional version, or is an attachment: the caller then needs a Reader.
@@ -29,55 +26,104 @@ func (s *Store) Newest(key string, buf []byte) (v Version, ok bool, err error) {
 
 // NewestFor is Newest for a request, as in ReaderFor.
 func (s *Store) NewestFor(ctx context.Context, key string, buf []byte) (v Version, ok bool, err error) {
-	if v, ok := s.Cached(key, buf); ok {
-		return v, true, nil
+	if v, ok := s.Cached(key, buf); ok || IsAttachment(key) {
+		return v, ok, nil
 	}
-	if IsAttachment(key) { // empty spans know only the owners
-		return Version{}, false, nil
-	}
-	owner := rowcache.Owner(s.cacheOwner.Load())
-	ticket := s.e.rows.Ticket()
-	absent, batches := s.empty.contain(owner, key)
-	if shortcut.EmptySpans.Take(absent) {
-		if invariant.Enabled {
-			s.assertEmpty(&s.empty, key)
-		}
-		s.e.rows.Fill(ticket, owner, key, 0, nil) // a later insert may cut it out of the span before this one commits
-		return Version{}, true, nil
-	}
-	r, err := s.ReaderFor(ctx)
+	l, err := s.beginLoad(ctx, key)
 	if err != nil {
 		return v, false, err
 	}
-	stored, ok, err := r.newestOrSpan(owner, batches, key)
-	if ok && err == nil {
-		wantsMore := r.fillCache(ticket, owner, key, &stored)
-		v = Version{TS: stored.TS, Writer: stored.Writer, Others: stored.Others, Deleted: stored.Deleted, Added: stored.Added, Value: append(buf[:0], stored.Value...)}
-		if wantsMore && v.Exists() {
-			err = r.readAhead(ticket, owner, key)
-		}
-	}
-	return v, ok, errors.Join(err, r.Close())
+	v, ok, err = l.newest(key, buf)
+	return v, ok, errors.Join(err, l.commit(err))
 }
 
 // Cached is Newest without a search: ok is false if the cache does not have the key.
 func (s *Store) Cached(key string, buf []byte) (v Version, ok bool) {
-	v, ok = s.cachedVersion(rowcache.Owner(s.cacheOwner.Load()), key, buf)
+	return s.ReadCached(key, buf, 0, id.Key{})
+}
+
+// ReadCached is Cached for a transaction that reads at a timestamp. After a hit, LastCachedRead returns that timestamp or a later one.
+func (s *Store) ReadCached(key string, buf []byte, at hlc.Timestamp, by id.Key) (v Version, ok bool) {
+	v, ok = s.cachedVersion(key, buf, &rowcache.Read{At: at, By: by})
 	if invariant.Enabled && ok {
 		s.assertCached(key)
 	}
 	return v, shortcut.RowCache.Take(ok)
 }
 
+// LastCachedRead returns an upper bound of the timestamps at which other transactions than except have read a key by ReadCached or ScanCached.
+func (s *Store) LastCachedRead(key string, except id.Key) hlc.Timestamp {
+	return s.cache.LastRead(key, except)
+}
+
+// CacheWrites returns a number that rises before Intents, State or Applied show a batch that has changed versions.
+func (s *Store) CacheWrites() uint64 { return s.cache.Writes() }
+
 // cachedVersion returns the newest version of a key if the cache has it. The value may use the memory of buf.
-func (s *Store) cachedVersion(owner rowcache.Owner, key string, buf []byte) (v Version, ok bool) {
-	b, ts, ok := s.e.rows.Get(owner, key, buf[:0])
-	if !ok || ts == 0 {
-		return Version{}, ok
+func (s *Store) cachedVersion(key string, buf []byte, read *rowcache.Read) (v Version, ok bool) {
+	if IsAttachment(key) { // its gaps know only the owners
+		return v, false
+	}
+	kind, ts, b := s.cache.Get(key, buf[:0], read)
+	if kind < rowcache.Absent || ts == 0 {
+		if kind == rowcache.Absent && b == nil {
+			s.gaps.repay(gapPrice)
+		}
+		return v, kind == rowcache.Absent
 	}
 	// Version.decode would make buf escape to the heap. The cache has only puts and tombstones of one writer.
-	writer, value, err := id.DecodeKey(b[1:])
-	return Version{TS: hlc.Timestamp(ts), Writer: writer, Deleted: Kind(b[0]) == Delete, Value: value}, err == nil
+	writer, value, err := id.DecodeKey(b)
+	return Version{TS: hlc.Timestamp(ts), Writer: writer, Deleted: kind == rowcache.Absent, Value: value}, err == nil
+}
+
+// cachedForm returns the kind and the value of a version's entry in the cache, and appends that to b. The cache leaves out counters,
+// whose additions can rewrite versions in any order.
+func cachedForm(b []byte, v *Version) (rowcache.Kind, []byte) {
+	switch {
+	case v.Added || len(v.Others) > 0:
+		return rowcache.Uncached, b
+	case v.TS == 0:
+		return rowcache.Absent, b
+	case v.Deleted:
+		return rowcache.Absent, v.Writer.Append(b)
+	}
+	return rowcache.Present, append(v.Writer.Append(b), v.Value...)
+}
+
+// maxScanLoads is how many unknown parts of its range a scan loads into the cache. Between them are parts that it has.
+const maxScanLoads = 8
+
+// ScanCached reads the rows of a scan from the cache, into which it loads what is missing. It returns false if the scan needs a Reader:
+// see rowcache.Unfit. The values of its rows need CachedValue. writes is CacheWrites before the rows were read.
+func (s *Store) ScanCached(ctx context.Context, scan *rowcache.Scan) (writes uint64, ok bool, err error) {
+	if s.e.rows == nil || !shortcut.RowCache.On() {
+		return 0, false, nil
+	}
+	for loads, last := 0, ""; ; loads++ {
+		writes = s.cache.Writes()
+		outcome, from := s.cache.Scan(scan)
+		if outcome != rowcache.Missing || loads == maxScanLoads || (loads > 0 && from == last) {
+			if invariant.Enabled && outcome == rowcache.Complete {
+				s.assertScanned(scan, writes)
+			}
+			return writes, shortcut.RowCache.Count(outcome == rowcache.Complete), nil
+		}
+		last = from
+		if scan.Backward {
+			err = s.loadTail(ctx, scan)
+		} else {
+			err = s.loadRange(ctx, from, scan.End, scan.Rows-scan.Len())
+		}
+		if err != nil {
+			return 0, false, err
+		}
+	}
+}
+
+// CachedValue returns the value in a row of ScanCached.
+func CachedValue(row []byte) []byte {
+	_, value, _ := id.DecodeKey(row) // cachedForm has encoded it
+	return value
 }
 
 // newest is Store.Newest without the cache. The value is valid until the next read.
@@ -102,43 +148,10 @@ func (r *Reader) isOpen(key string, v *Version) bool {
 	return p != nil && p.covers(key) && p.Open()
 }
 
-// fillCache adds the newest version of a key to the cache, and reports whether that wants more. It leaves out counters, whose
-// additions can rewrite versions in any order.
-func (r *Reader) fillCache(t rowcache.Ticket, owner rowcache.Owner, key string, v *Version) bool {
-	if v.Added || len(v.Others) > 0 {
-		return false
-	}
-	if r.value = r.value[:0]; v.TS != 0 {
-		r.value = appendVersionValue(r.value, v)
-	}
-	wantsMore := r.s.e.rows.Fill(t, owner, key, uint64(v.TS), r.value)
-	if cap(r.value) > keptBytes {
-		r.value = nil
-	}
-	return wantsMore
-}
-
-// readAhead adds the keys after a key to the cache, as a page cache has the neighbours of a row. Otherwise each row of a table
-// that fits in memory would miss once. It stops at the first key that is cached, deleted or not committed.
-func (r *Reader) readAhead(t rowcache.Ticket, owner rowcache.Owner, after string) error {
-	var end []byte
-	r.key, end = r.claim.bounds(after+"\x00", "")
-	asIterator(r.it).SetBounds(r.key, end)
-	for n, more := 0, asIterator(r.it).First(); more && n < shortcut.RowCache.Limit(readAheadKeys); n, more = n+1, asIterator(r.it).NextPrefix() {
-		r.reads.Keys++
-		key := keyOf(asIterator(r.it).Key())
-		v, err := r.version()
-		if err != nil || v.Deleted || !r.table.resolveTimestamp(key, &v, id.Key{}) || !r.fillCache(t, owner, key, &v) {
-			return err
-		}
-	}
-	return asIterator(r.it).Error()
-}
-
 // updateCache brings the cache up to date, after Pebble has committed the batch.
 func (a *applier) updateCache() {
-	s, cache := a.s, a.s.e.rows
-	if cache == nil {
+	s := a.s
+	if s.e.rows == nil {
 		return
 	}
 	if a.absorbed || a.deletesRange {
@@ -146,24 +159,27 @@ func (a *applier) updateCache() {
 		return
 	}
 	s.dead.update(a)
-	s.emptyProbes.update(a)
-	s.empty.update(a) // first: a read that still finds a key there has a ticket from before the writes below
-	owner := rowcache.Owner(s.cacheOwner.Load())
+	if len(a.blocks)+len(a.staged) == 0 {
+		return
+	}
+	w := s.cache.Write()
+	defer w.Close()
 	for _, b := range a.blocks {
-		for _, key := range b.keys {
-			cache.Remove(owner, key)
+		if len(b.keys) > 0 {
+			w.Forget(slices.Min(b.keys), slices.Max(b.keys))
 		}
 	}
 	for i := range a.staged {
-		key, v := a.staged[i].key, &a.staged[i].v
-		if v.Added || len(v.Others) > 0 {
-			cache.Remove(owner, key)
-			continue
+		if key, v := a.staged[i].key, &a.staged[i].v; !IsAttachment(key) {
+			var kind rowcache.Kind
+			kind, a.value = cachedForm(a.value[:0], v)
+			w.Update(key, kind, uint64(v.TS), a.value)
 		}
-		a.value = appendVersionValue(a.value[:0], v)
-		cache.Update(owner, key, uint64(v.TS), a.value)
 	}
 }
 
-// dropCache removes the store's keys from the cache, after its contents have changed. Reads that began before fill in vain.
-func (s *Store) dropCache() { s.cacheOwner.Store(uint64(s.e.rows.NewOwner())) }
+// dropCache removes the store's keys from the cache, after its contents have changed. Reads that began before load in vain.
+func (s *Store) dropCache() {
+	s.cacheEpoch.Add(1)
+	s.cache.Clear()
+}

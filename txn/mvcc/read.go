@@ -47,7 +47,6 @@ type Reader struct {
 	ahead        string     // see ScanAhead
 	lower, upper []byte     // buffers for its bounds
 	key          []byte
-	value        []byte // buffer of fillCache
 	table        *commitTable
 	asTxn        id.Key // the open transaction whose provisional versions are visible; see ReadAs
 	claim        *claim
@@ -351,6 +350,10 @@ func skipTo(it *pebble.Iterator, key []byte) bool {
 	}
 	return it.SeekGE(key)
 }
+
+// MayHaveIntents is false if the store has none, and the row cache has the versions of those that it had. Unlike Intents it does not wait
+// for a batch.
+func (s *Store) MayHaveIntents() bool { return s.intentKeys.Load() > 0 }
 
 // Intents returns the intents at a key. They are shared and must not be changed.
 func (s *Store) Intents(key string) []*Intent {

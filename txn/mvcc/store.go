@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
+	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
 )
 
 // A Store is the replica of a shard in an Engine. Package consensus says when each method may be called.
@@ -31,12 +32,12 @@ type Store struct {
 	state     atomicptr.Pointer[State]
 	table     atomicptr.Pointer[commitTable]                  // the table in state; entries of the old and the new one while a batch is committed
 	onVersion atomicptr.Pointer[func(key string, v *Version)] // see OnVersion
-	// cacheOwner is the rowcache.Owner of its keys in the row cache.
-	cacheOwner atomic.Uint64
-	empty      emptySpans
-	// emptyProbes is like empty, for scans of short spans.
-	emptyProbes emptySpans
-	dead        deadSpans
+	// intentKeys counts the keys with intents, for readers that do not lock mu. It falls only after a batch has updated the cache.
+	intentKeys atomic.Int64
+	cache      *rowcache.Tree
+	cacheEpoch atomic.Uint64 // rises when the cache is dropped
+	gaps       gapDebt
+	dead       deadSpans
 	// See OnBulkWrite.
 	onSpan atomicptr.Pointer[func(start, end string, ts hlc.Timestamp, by id.Key)]
 
@@ -90,7 +91,7 @@ const fewIntents = 8
 var idleHolders = sync.Pool{New: func() any { return &intentHolder{keys: map[string]bool{}} }}
 
 func newStore(e *Engine, s meta.ShardID) *Store {
-	st := &Store{e: e, id: s, shard: uint64(s)}
+	st := &Store{e: e, id: s, shard: uint64(s), cache: e.rows.NewTree()}
 	e.claims.mu.Lock()
 	atomicptr.Store(&st.claim, e.claims.of(st.shard))
 	e.claims.mu.Unlock()
@@ -104,6 +105,7 @@ func newStore(e *Engine, s meta.ShardID) *Store {
 func (s *Store) resetMemory() {
 	s.open, s.term, s.generation = false, 0, s.generation+1
 	s.intents = new(intentTree)
+	s.intentKeys.Store(0)
 	s.holders, s.records, s.counters = map[id.Key]*intentHolder{}, map[id.Key]*Record{}, map[string]counter{}
 	s.aborted, s.preventedIntents, s.youngestAborted = 0, 0, 0
 	s.lazy = lazyRows{isStored: map[txnRow]bool{}}
@@ -251,6 +253,7 @@ func (s *Store) addIntent(i *Intent) (replaces bool) {
 		}
 	}
 	intentTreeOf(s).Set(key, append(next, i)) // a new slice, because readers share the old one
+	s.intentKeys.Store(int64(intentTreeOf(s).Len()))
 	h := s.holders[i.Txn.Key]
 	if h == nil {
 		h = idleHolders.Get().(*intentHolder) //nolint:forcetypeassert // the pool has no others

@@ -6,7 +6,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 )
 
@@ -52,7 +51,7 @@ func (r *Reader) TailStart(start, end string, n int) (_ string, err error) {
 		if dead.start = key; dead.keys%shortcut.DeadSpans.Limit(deadLookupKeys) != 0 {
 			continue
 		}
-		if below := r.s.dead.skipBackward(rowcache.Owner(r.s.cacheOwner.Load()), key); shortcut.DeadSpans.Take(below != key) {
+		if below := r.s.dead.skipBackward(r.s.cacheEpoch.Load(), key); shortcut.DeadSpans.Take(below != key) {
 			lower, _ := r.claim.bounds(below, "")
 			ok, err = it.SeekLT(lower), dead.end(r.s, "")
 		}

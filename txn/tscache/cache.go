@@ -43,7 +43,7 @@ func New(o Options, low hlc.Timestamp) (*Cache, error) {
 // Read records that a transaction has read a key, or its absence, at a timestamp. The zero id.Key stands for
 // a read outside of transactions.
 func (c *Cache) Read(key string, ts hlc.Timestamp, by id.Key) {
-	c.raiseTop(ts)
+	c.RaiseTop(ts)
 	if ts > c.Low() {
 		c.points.add(key, ts, by)
 	}
@@ -55,7 +55,7 @@ func (c *Cache) ReadSpan(start, end string, ts hlc.Timestamp, by id.Key) {
 	if end != "" && end <= start {
 		return
 	}
-	c.raiseTop(ts)
+	c.RaiseTop(ts)
 	c.spans.mu.Lock()
 	defer c.spans.mu.Unlock()
 	if ts <= c.Low() {
@@ -86,8 +86,8 @@ const topStep = 100 * time.Microsecond
 // instead of calling Max for each.
 func (c *Cache) Top() hlc.Timestamp { return max(hlc.Timestamp(c.top.Load()), c.Low()) }
 
-// raiseTop makes top at least ts, with topStep to spare if it changes.
-func (c *Cache) raiseTop(ts hlc.Timestamp) {
+// RaiseTop makes Top at least ts, with topStep to spare if it changes. It is for reads that are recorded elsewhere.
+func (c *Cache) RaiseTop(ts hlc.Timestamp) {
 	for old := c.top.Load(); old < uint64(ts) && !c.top.CompareAndSwap(old, uint64(ts.Add(topStep))); {
 		old = c.top.Load()
 	}

@@ -126,7 +126,7 @@ func (h *fakeHost) do(t *testing.T, code string) error {
 	var others exec.Hold
 	defer others.Release()
 	require.NoError(t, others.Resize(h.runner.Memory, memoryBytes-freeBytes))
-	err = plexec.RunInline(ctx, h, plexec.NewCache(&h.runner), body)
+	err = plexec.RunInline(ctx, h, new(plexec.NewCache(&h.runner)), body)
 	require.Empty(t, h.open, code)
 	require.NoError(t, others.Resize(h.runner.Memory, memoryBytes), "memory is still held after %s", code)
 	return err

@@ -94,7 +94,7 @@ func load(t *testing.T, h *fakeHost, language, body string) func(n int64, emit f
 		Name: "f", Args: []catalog.Argument{{Name: "n", Type: int4, SQL: "integer"}}, Result: int4, Set: true,
 		Language: language, Body: body, Volatility: "stable",
 	}
-	p, err := plexec.Load(h, &catalog.Schema{}, f, plexec.NewCache(&h.runner))
+	p, err := plexec.Load(h, &catalog.Schema{}, f, new(plexec.NewCache(&h.runner)))
 	require.NoError(t, err)
 	call := &function.UserCall{Parameters: []value.Type{int4}, Columns: []value.Type{int4}, Rows: true}
 	return func(n int64, emit func(row []value.Value) error) error {

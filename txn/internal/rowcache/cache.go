@@ -1,174 +1,117 @@
 package rowcache
 
 import (
-	"hash/maphash"
-	"math/bits"
+	"sync"
 	"sync/atomic"
 )
 
 const (
 	// MinBytes is the size of the smallest cache.
 	MinBytes = 1 << 10
-	// A partition has at least minPartitionBytes, unless it is the only one. There are many so that a write refuses few fills.
-	minPartitionBytes = 64 << 10
-	maxPartitions     = 256
-	// maxPartitionBytes is what the offset in a slot can address.
-	maxPartitionBytes = alignment << 31
+	// maxPageBytes is the size of a page, unless the cache would have fewer than minPages. Larger pages would keep longer rows, and share a
+	// read timestamp among more of them.
+	maxPageBytes = 16 << 10
+	minPages     = 4
+	// leafHeapBytes is about what a leaf takes in Go's heap, with its key and its place in the index.
+	leafHeapBytes = 256
+	// clockSteps bounds the leaves that one eviction spares because they were used.
+	clockSteps = 64
 )
 
-// A Cache maps keys to their newest version. Use New. A nil Cache is empty and stays so.
+// A Cache has the memory of all trees. Use New. The trees of a nil Cache are empty and stay so.
 type Cache struct {
-	seed       maphash.Seed // random, so that clients cannot choose keys that share a bucket
-	memory     []byte
-	partitions []partition // a power of two
-	runBits    uint8       // see maxRunBits
-	writes     atomic.Uint64
-	owners     atomic.Uint64
+	memory    []byte
+	pageBytes int
+	isFull    atomic.Bool // it has no free page
+
+	mu     sync.Mutex // after that of a tree
+	leaves []*leaf    // guarded by mu; by page, nil for a free one. Later pages were never used
+	free   []int      // guarded by mu
+	hand   int        // guarded by mu
+	closed bool       // guarded by mu
 }
-
-// An Owner is a name space of keys.
-type Owner uint64
-
-// A Ticket is a point in the order of writes.
-type Ticket uint64
 
 // New returns a cache that takes at most the given memory, which must be MinBytes or more.
 func New(bytes int64) (*Cache, error) {
-	count := int64(1) << (bits.Len64(uint64(min(max(bytes/minPartitionBytes, 1), maxPartitions))) - 1)
-	each := min(bytes/count, maxPartitionBytes) &^ (bucketBytes - 1)
-	memory, err := allocate(int(each * count))
+	pageBytes := min(bytes/minPages, maxPageBytes) &^ (slotBytes - 1)
+	memory, err := allocate(int(max(bytes/(pageBytes+leafHeapBytes), minPages) * pageBytes))
 	if err != nil {
 		return nil, err
 	}
-	c := &Cache{seed: maphash.MakeSeed(), memory: memory, partitions: make([]partition, count)}
-	c.runBits = uint8(min(bits.Len64(uint64(each/minPartitionBytes/2)), maxRunBits))
-	for i := range count {
-		c.partitions[i].init(memory[i*each:][:each])
-	}
-	return c, nil
+	preferHugePages(memory)
+	return &Cache{memory: memory, pageBytes: int(pageBytes)}, nil
 }
 
-// Close frees the memory. The cache is empty from then on. It must be called once.
+// Close frees the memory. All trees are empty from then on. It must be called once.
 func (c *Cache) Close() error {
 	if c == nil {
 		return nil
 	}
-	for i := range c.partitions {
-		p := &c.partitions[i]
-		p.mu.Lock()
-		p.log, p.index = nil, nil
-		p.mu.Unlock()
+	c.mu.Lock()
+	c.closed = true
+	var trees []*Tree
+	for _, l := range c.leaves {
+		if l != nil && (trees == nil || trees[len(trees)-1] != l.tree) {
+			trees = append(trees, l.tree)
+		}
+	}
+	c.mu.Unlock()
+	for _, t := range trees {
+		t.Clear()
 	}
 	return free(c.memory)
 }
 
-// NewOwner returns an Owner without entries.
-func (c *Cache) NewOwner() Owner {
-	if c == nil {
-		return 0
-	}
-	return Owner(c.owners.Add(1))
-}
+// HasRoom reports whether the cache can take more entries without evicting others.
+func (c *Cache) HasRoom() bool { return c != nil && !c.isFull.Load() }
 
-// lock returns the locked partition of a key, and the key's identity there.
-func (c *Cache) lock(owner Owner, key string) (*partition, name) {
-	hash := c.hash(owner, key)
-	p := &c.partitions[hash>>32&uint64(len(c.partitions)-1)]
-	p.mu.Lock()
-	return p, name{owner: owner, tag: uint32(hash), key: key}
-}
-
-// Keys share a partition and have adjacent buckets if they differ only in the lowest bits, as consecutive integers do. A read-ahead also
-// makes their entries adjacent, so a range reads memory in sequence. Such runs would fill small partitions unevenly, so a run has at
-// most one key for each minPartitionBytes.
-const maxRunBits = 5
-
-func (c *Cache) hash(owner Owner, key string) uint64 {
-	last := uint64(0)
-	if n := len(key) - 1; n >= 0 {
-		key, last = key[:n], uint64(key[n])
-	}
-	high, low := bits.Mul64(maphash.String(c.seed, key)+uint64(owner)<<8+last>>c.runBits, 0x9e3779b97f4a7c15)
-	return (high ^ low) + last&(1<<c.runBits-1)
-}
-
-// Get appends the value of a key to buf, and returns it with its version.
-func (c *Cache) Get(owner Owner, key string, buf []byte) (value []byte, version uint64, found bool) {
-	if c == nil {
-		return buf, 0, false
-	}
-	p, n := c.lock(owner, key)
-	defer p.mu.Unlock()
-	slot, e := p.find(&n)
-	if slot == nil {
-		return buf, 0, false
-	}
-	value, version = append(buf, e.value()...), e.version()
-	if p.isDying(*slot) {
-		*slot = 0
-		p.insert(&n, version, value[len(buf):])
-	}
-	return value, version, true
-}
-
-// Ticket returns the ticket for the fills of a read of the storage that begins after this call.
-func (c *Cache) Ticket() Ticket {
-	if c == nil {
-		return 0
-	}
-	return Ticket(c.writes.Load())
-}
-
-// Fill adds the newest version of a key, unless it may be outdated or is too large. It reports whether it is worth
-// adding further keys that were not asked for: this one was missing, and the cache has not had to evict yet.
-func (c *Cache) Fill(t Ticket, owner Owner, key string, version uint64, value []byte) (wantsMore bool) {
-	if c == nil {
-		return false
-	}
-	p, n := c.lock(owner, key)
-	defer p.mu.Unlock()
-	if slot, _ := p.find(&n); slot != nil {
-		return false
-	}
-	if p.written <= t && !p.insert(&n, version, value) {
-		return false
-	}
-	return !p.isFull()
-}
-
-// Update replaces the value of a key, if the cache has it with the same version or an older one. It adds no key, because
-// the storage may have a newer version.
-func (c *Cache) Update(owner Owner, key string, version uint64, value []byte) {
-	if c == nil {
-		return
-	}
-	p, n := c.lockToWrite(owner, key)
-	defer p.mu.Unlock()
-	switch slot, e := p.find(&n); {
-	case slot == nil || e.version() > version:
-	case entryBytes(key, value) <= len(e):
-		e.setValue(version, value)
+// newLeaf returns an empty leaf for a tree, whose lock the caller holds. It never evicts keep. It returns nil if it finds no page.
+func (c *Cache) newLeaf(t *Tree, low string, keep *leaf) *leaf {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	number, pages := len(c.leaves), len(c.memory)/c.pageBytes
+	switch last := len(c.free) - 1; {
+	case c.closed:
+		return nil
+	case last >= 0:
+		number, c.free = c.free[last], c.free[:last]
+	case number < pages:
+		c.leaves = append(c.leaves, nil)
 	default:
-		*slot = 0
-		p.insert(&n, version, value)
+		if number = c.evict(t, keep); number < 0 {
+			return nil
+		}
 	}
+	c.isFull.Store(len(c.leaves) == pages && len(c.free) == 0)
+	l := &leaf{tree: t, low: low, number: number, page: c.memory[number*c.pageBytes:][:c.pageBytes]}
+	l.clear()
+	c.leaves[number] = l
+	return l
 }
 
-// Remove removes a key.
-func (c *Cache) Remove(owner Owner, key string) {
-	if c == nil {
-		return
+// evict removes a leaf from its tree, and returns its page, or -1. It skips busy trees: waiting for one could deadlock.
+func (c *Cache) evict(locked *Tree, keep *leaf) int {
+	for step := range 2 * clockSteps {
+		c.hand = (c.hand + 1) % len(c.leaves)
+		l := c.leaves[c.hand]
+		switch {
+		case l == keep || (l.isUsed.Swap(false) && step < clockSteps):
+		case l.tree == locked:
+			locked.remove(l)
+			return l.number
+		case l.tree.mu.TryLock():
+			l.tree.remove(l)
+			l.tree.mu.Unlock()
+			return l.number
+		}
 	}
-	p, n := c.lockToWrite(owner, key)
-	defer p.mu.Unlock()
-	if slot, _ := p.find(&n); slot != nil {
-		*slot = 0
-	}
+	return -1
 }
 
-// lockToWrite is lock, and makes the partition refuse fills with earlier tickets.
-func (c *Cache) lockToWrite(owner Owner, key string) (*partition, name) {
-	p, n := c.lock(owner, key)
-	p.written = Ticket(c.writes.Add(1))
-	return p, n
+// release frees the page of a leaf that is in no tree any more.
+func (c *Cache) release(l *leaf) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.leaves[l.number], c.free = nil, append(c.free, l.number)
+	c.isFull.Store(false)
 }

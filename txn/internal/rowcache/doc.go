@@ -1,23 +1,28 @@
-// Package rowcache is a bounded cache of the newest version of keys. It lives outside Go's heap, so the garbage collector
-// neither scans it nor grows the heap in proportion to it.
-//
-// # Consistency
-//
-// The cache never has an older version than its storage, provided that both sides follow these steps:
-//
-//   - A writer changes the storage first, and then calls [Cache.Update] or [Cache.Remove].
-//   - A reader that has missed takes a [Ticket] first, then reads the storage, and then calls [Cache.Fill]. Fill does
-//     nothing if a writer has visited the key's partition since the ticket, because the reader may have seen the old version.
-//
-// Every entry belongs to an [Owner]. To drop all entries of one, its user takes a new Owner.
+// Package rowcache is a bounded, ordered cache of the newest version of keys. Its rows live outside Go's heap, so the garbage collector
+// neither scans them nor grows the heap in proportion to them.
 //
 // # Layout
 //
-// The hash of a key, without its last few bits, selects a partition. Each has a circular log of entries, and a set-associative index into it (as in MICA;
-// Lim et al., 2014). A new entry overwrites the oldest ones. A hit on an entry that is about to be overwritten moves it to the
-// front, which approximates LRU. Memory becomes resident only as entries arrive.
+// A [Cache] has the pages of a node, and each store has a [Tree] of leaves, one page each. A leaf has the sorted entries of a range of
+// keys. An entry says whether the gap up to the next one is known to be empty. So the tree answers for intervals: an absent key is a gap,
+// and a range needs no search of the storage. A gap that continues in the next leaf ends with an entry for that leaf's first key.
+//
+// When no page is free, the CLOCK algorithm evicts a leaf of any tree. Memory becomes resident only as entries arrive.
+//
+// # Consistency
+//
+// A tree never has an older version than its storage, provided that both sides follow these steps:
+//
+//   - A writer changes the storage first, and then reports each key to [Tree.Write].
+//   - A reader that has missed calls [Tree.BeginLoad] first, then reads the storage, and then calls [Load.Commit]. That adds only the keys
+//     below the first one that was written meanwhile, because the reader may have seen its old version.
+//
+// # Read timestamps
+//
+// A read can leave its timestamp in the leaves that it passes, as TicToc (Yu et al., 2016) does in rows. [Tree.LastRead] returns it to
+// writers. It may return a later one: all keys of a leaf share one record, and that of an evicted leaf counts for the whole tree.
 //
 // # Concurrency
 //
-// A Cache is safe for concurrent use, also with Close.
+// A Cache and its trees are safe for concurrent use, also with Close. Readers of a tree share its lock.
 package rowcache

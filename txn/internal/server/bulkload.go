@@ -127,7 +127,7 @@ func (s *Leaseholder) latestRead(f *protocol.FillRequest, keys []string) hlc.Tim
 	}
 	top = 0 // a later timestamp costs another round, in which other keys may be read
 	for _, key := range keys {
-		top = max(top, s.reads.Max(key, f.Txn.Key))
+		top = max(top, s.lastReadOf(key, f.Txn.Key))
 	}
 	return top
 }

@@ -199,6 +199,9 @@ func (s *Leaseholder) lowestTimestamp(w *protocol.WriteRequest, l *evaluation) h
 	for i := range w.Writes {
 		wr := &w.Writes[i]
 		at = max(at, reads.Max(wr.Key).Next())
+		if s.reads.Top() >= at { // it covers the cursors
+			at = max(at, s.store.LastCachedRead(wr.Key, w.Txn.Key).Next())
+		}
 		if wr.Kind != mvcc.Add {
 			at = max(at, l.latest[i].TS.Next())
 		}

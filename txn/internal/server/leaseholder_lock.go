@@ -188,6 +188,9 @@ func (s *Leaseholder) latchResolved(ctx context.Context, txn id.Key, key string)
 
 // RefusalOf converts errors of the lock table, and TooOldError, to a Refusal. It returns other errors unchanged.
 func RefusalOf(err error) error {
+	if err == nil { // the targets below are allocated
+		return nil
+	}
 	var wounded *lock.WoundedError
 	var died *lock.DieError
 	var conflict *lock.ConflictError

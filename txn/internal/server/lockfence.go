@@ -46,7 +46,7 @@ func (s *Leaseholder) markLock(g *protocol.LockRequest, name lock.Grant) (protoc
 		}
 		return protocol.LockGrant{}, s.lockLost(g.Key)
 	}
-	return protocol.LockGrant{Grant: grant, Floor: s.reads.Max(g.Key, g.Txn)}, nil
+	return protocol.LockGrant{Grant: grant, Floor: s.lastReadOf(g.Key, g.Txn)}, nil
 }
 
 // lockLost returns the error for a hold that the lock table does not have. After the lease the next leaseholder may have it.

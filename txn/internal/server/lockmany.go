@@ -36,6 +36,15 @@ func (s *Leaseholder) answerLockMany(ctx context.Context, q *cluster.Request, va
 	return protocol.EncodeRefusal(s.lockMany(ctx, q.Span, &c, q.From))
 }
 
+// LockMany is serveLockMany for a plain call from this node.
+func (s *Leaseholder) LockMany(ctx context.Context, q *protocol.LockManyRequest) ([]protocol.LockResult, error) {
+	reply, err := s.lockMany(ctx, s.span, q, 0)
+	if err != nil {
+		return nil, err
+	}
+	return protocol.ParseLockManyReply(reply, q)
+}
+
 // lockMany acquires locks in the order of the request, and returns the encoded protocol.LockResult of each key.
 func (s *Leaseholder) lockMany(ctx context.Context, span meta.Span, q *protocol.LockManyRequest, from consensus.NodeID) ([]byte, error) {
 	if !q.Transfer && !q.Brief { // the owner has a transferred lock already

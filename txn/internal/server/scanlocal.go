@@ -13,18 +13,18 @@ import (
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// maxLocalScanBytes bounds the values that ScanLocal returns.
-const maxLocalScanBytes = 256 << 10
+// MaxLocalScanBytes bounds the values that a local scan returns.
+const MaxLocalScanBytes = 256 << 10
 
 // ScanSpans implements ScanLocal. It leaves errors to the routed request that follows when ok is false.
-func (s *Leaseholder) ScanSpans(ctx context.Context, l *protocol.ReadView, spans []meta.Span, keys []string, want LocalRows) (rows []protocol.Row, ok bool) {
+func (s *Leaseholder) ScanSpans(ctx context.Context, l *protocol.ReadView, spans []meta.Span, want LocalRows) (rows []protocol.Row, ok bool) {
 	var few [fewLatches]latch.Want
 	guard, err := s.latches.Acquire(ctx, wantReads(few[:0], spans))
 	if err != nil {
 		return nil, false
 	}
 	if !slices.ContainsFunc(spans, s.hasOpenWrites) {
-		rows, ok = s.readSpans(ctx, l, spans, keys, want)
+		rows, ok = s.readSpans(ctx, l, spans, want)
 	}
 	guard.Release()
 	return rows, ok && s.confirmLease(ctx) == nil
@@ -45,30 +45,18 @@ func (s *Leaseholder) hasOpenWrites(sp meta.Span) (some bool) {
 		some = true
 		return false
 	})
-	s.store.IntentsIn(sp.Start, sp.End, func(*mvcc.Intent) bool {
-		some = true
-		return false
-	})
-	return some
+	return some || s.hasIntentsIn(sp.Start, sp.End)
 }
 
 // readSpans returns the rows of spans, and records the reads in the timestamp cache. The caller has latches on them.
-func (s *Leaseholder) readSpans(ctx context.Context, l *protocol.ReadView, spans []meta.Span, keys []string, want LocalRows) (rows []protocol.Row, ok bool) {
-	found := want
-	if !s.readCached(ctx, l, spans, keys, &found) {
-		want.expected, want.rows, want.values = found.expected, found.rows[:0], found.values[:0] // the scan reuses their memory
-		found = want
-		r, err := s.readerAs(ctx, l.Txn, l.At)
-		if err != nil {
-			return nil, false
-		}
-		complete, err := found.scan(r, l, spans)
-		if errors.Join(err, r.Close()) != nil || !complete {
-			return nil, false
-		}
-		if keys == nil && found.count == 0 && s.store.LearnEmpty(spans) != nil {
-			return nil, false
-		}
+func (s *Leaseholder) readSpans(ctx context.Context, l *protocol.ReadView, spans []meta.Span, found LocalRows) (rows []protocol.Row, ok bool) {
+	r, err := s.readerAs(ctx, l.Txn, l.At)
+	if err != nil {
+		return nil, false
+	}
+	complete, err := found.scan(r, l, spans)
+	if errors.Join(err, r.Close()) != nil || !complete {
+		return nil, false
 	}
 	if found.hasHead() {
 		spans[0].End = found.last + "\x00"
@@ -79,38 +67,6 @@ func (s *Leaseholder) readSpans(ctx context.Context, l *protocol.ReadView, spans
 	return found.rows, true
 }
 
-// maxCacheMisses is how many keys readCached may search in the store. That fills the cache for later reads, and wastes little where
-// the cache is too small.
-const maxCacheMisses = 2
-
-// readCached adds the rows of keys from the row cache. It returns false if that lacks too many, or has one that is too new. Without keys
-// it returns false unless the spans are known to be empty.
-func (s *Leaseholder) readCached(ctx context.Context, l *protocol.ReadView, spans []meta.Span, keys []string, found *LocalRows) bool {
-	if keys == nil && !s.store.KnowsEmpty(spans) || s.store.Provisional(l.Txn) != nil { // see readerAs
-		return false
-	}
-	found.expected = min(len(keys), found.Limit)
-	found.rows = make([]protocol.Row, 0, found.expected)
-	var buf [512]byte
-	misses := 0
-	for _, key := range keys {
-		v, ok := s.store.Cached(key, buf[:0])
-		if !ok {
-			var err error
-			if misses++; misses > maxCacheMisses {
-				return false
-			}
-			if v, ok, err = s.store.NewestFor(ctx, key, buf[:0]); err != nil || !ok {
-				return false
-			}
-		}
-		if v.TS > l.At || v.Exists() && !found.add(key, &v) {
-			return false
-		}
-	}
-	return l.At >= s.store.State().Threshold
-}
-
 // LocalRows collects the result of ScanLocal.
 type LocalRows struct {
 	Visit       func(key string, value []byte) // gets the rows instead; may be nil
@@ -119,7 +75,6 @@ type LocalRows struct {
 	rows        []protocol.Row
 	values      []byte // shared by several rows
 	Limit, size int
-	expected    int  // rows; 0: unknown
 	full        bool // a row was left out
 	IsHead      bool // the rows after the first limit are not wanted
 	IsTail      bool // likewise those before the last limit
@@ -143,7 +98,7 @@ func (f *LocalRows) hasHead() bool { return f.IsHead && f.count == f.Limit }
 func (f *LocalRows) add(key string, v *mvcc.Version) bool {
 	n := len(v.Value)
 	f.size += n
-	if f.full = f.count >= f.Limit || f.size > shortcut.LocalScan.LimitBytes(maxLocalScanBytes); f.full {
+	if f.full = f.count >= f.Limit || f.size > shortcut.LocalScan.LimitBytes(MaxLocalScanBytes); f.full {
 		return false
 	}
 	if f.count, f.last = f.count+1, key; f.Visit != nil {
@@ -151,11 +106,7 @@ func (f *LocalRows) add(key string, v *mvcc.Version) bool {
 		return !f.hasHead()
 	}
 	if f.values == nil || cap(f.values)-len(f.values) < n {
-		room := 2 * f.size
-		if f.expected >= f.count { // for the others, if they are of the mean size so far
-			room = min(n+f.size/f.count*(f.expected-f.count), shortcut.LocalScan.LimitBytes(maxLocalScanBytes))
-		}
-		f.values = make([]byte, 0, room)
+		f.values = make([]byte, 0, 2*f.size)
 	}
 	f.values = append(f.values, v.Value...)
 	end := len(f.values)

@@ -27,7 +27,7 @@ const (
 	Streaming      id = "Streaming"
 	LazyIntents    id = "LazyIntents"
 	RowCache       id = "RowCache"
-	EmptySpans     id = "EmptySpans"
+	Cursor         id = "Cursor"
 	FilledSpans    id = "FilledSpans"
 	DeadSpans      id = "DeadSpans"
 

@@ -4,7 +4,6 @@ package shortcut
 const (
 	PlanCache     id = "PlanCache"
 	RowPlan       id = "RowPlan"
-	PagePlan      id = "PagePlan"
 	LocalGather   id = "LocalGather"
 	LocalPage     id = "LocalPage"
 	DenseKeys     id = "DenseKeys"

@@ -63,7 +63,7 @@ func TestExplainVerifyTakesShortcuts(t *testing.T) {
 			{sql: "create table t (a int, b int, primary key (a, b))"},
 			{sql: "explain (" + options + ") select b from t where a = 1"},
 		}})
-		require.NotZero(t, c["PagePlan"].taken, options)
+		require.NotZero(t, c["RowPlan"].taken, options)
 	}
 }
 

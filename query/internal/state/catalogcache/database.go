@@ -93,7 +93,11 @@ func (d *Database) ExactSchema(tx *txn.Tx) *catalog.Schema {
 // CurrentSchema returns a schema with all acknowledged changes of existing definitions. It reads the catalog only if the node has no lease.
 func (d *Database) CurrentSchema(ctx context.Context) (schema *catalog.Schema, err error) {
 	now := hlc.At(d.runner.Client.ClusterTime())
-	if l := d.leases.coveringRange(now, now.Add(d.runner.Client.MaxUncertainty())); l != nil {
+	elsewhere := now // the latest time on the clock of a node that runs DDL
+	if !d.runner.IsSingleNode() {
+		elsewhere = now.Add(d.runner.Client.MaxUncertainty())
+	}
+	if l := d.leases.coveringRange(now, elsewhere); l != nil {
 		return l.value, nil
 	}
 	err = d.runner.Run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true, ReadOnly: true}, func(tx *txn.Tx) (err error) {

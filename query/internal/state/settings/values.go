@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"reflect"
+	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
@@ -50,6 +51,18 @@ func (s Values) with(name, text string, set bool) Values {
 // Is reports whether both are the same map, which implies equal settings.
 func (s Values) Is(other Values) bool {
 	return reflect.ValueOf(s).UnsafePointer() == reflect.ValueOf(other).UnsafePointer()
+}
+
+// HasOtherThan reports whether s has a value, of a setting that is not custom, which other lacks.
+func (s Values) HasOtherThan(other Values) bool {
+	for name, text := range s {
+		if !strings.Contains(name, ".") {
+			if was, set := other[name]; !set || was != text {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // withRoleOf returns a copy that has the role and the session authorization of other.

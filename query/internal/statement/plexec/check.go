@@ -32,7 +32,7 @@ func CheckNewBody(ctx context.Context, r *runner.Runner, schema *catalog.Schema,
 	if err != nil {
 		return err
 	}
-	f := newCallFrame(nil, NewCache(r), definition, body, call, nil)
+	f := newCallFrame(nil, new(NewCache(r)), definition, body, call, nil)
 	var columns []plan.Output
 	for _, e := range body.statements {
 		var known bool

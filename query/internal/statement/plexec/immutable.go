@@ -41,7 +41,7 @@ func callsOf(t *catalog.Table, onlyChecks bool) exec.Caller {
 	}
 	schema := t.Scope()
 	hosts := sync.Pool{New: func() any {
-		return &immutableHost{schema: schema, cache: NewCache(immutableRunner()), programs: map[string]*immutableQuery{}}
+		return &immutableHost{schema: schema, cache: new(NewCache(immutableRunner())), programs: map[string]*immutableQuery{}}
 	}}
 	return func(ctx context.Context, f *function.Scalar, args [][]value.Value) ([]value.Value, error) {
 		h := hosts.Get().(*immutableHost) //nolint:forcetypeassert // see New

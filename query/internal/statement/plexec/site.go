@@ -69,8 +69,8 @@ type argument struct {
 	field int // the position of the field in its record
 }
 
-// A Cache has the sites of the functions that one statement of a client runs, so that a repeated run costs no search of the plan
-// cache. It must not outlive the statement: other sessions can change the schema. It is for one goroutine.
+// A Cache has the sites of the functions that a session runs, so that a repeated run costs no search of the plan cache. It may outlive
+// a statement only while the schema and the roles stay the same. It is for one goroutine.
 type Cache struct {
 	runner     *runner.Runner
 	bodies     map[*catalog.Function]*functionBody
@@ -81,8 +81,23 @@ type Cache struct {
 }
 
 // NewCache returns an empty cache. Long statements and values count against the memory of r.
-func NewCache(r *runner.Runner) *Cache {
-	return &Cache{runner: r, bodies: map[*catalog.Function]*functionBody{}, sites: map[*plpgsql.Expr]*site{}}
+func NewCache(r *runner.Runner) Cache {
+	return Cache{runner: r, bodies: map[*catalog.Function]*functionBody{}, sites: map[*plpgsql.Expr]*site{}}
+}
+
+// maxKeptSites bounds the cache of an idle session.
+const maxKeptSites = 128
+
+// EndStatement drops what refers to a statement's frames, and reports whether the rest is small enough to keep.
+func (c *Cache) EndStatement() bool {
+	if len(c.sites)+len(c.casts)+len(c.types)+len(c.bodies) > maxKeptSites {
+		return false
+	}
+	for _, s := range c.sites {
+		s.fitted = nil
+	}
+	c.evaluators = nil
+	return true
 }
 
 // site returns the site of a statement, with a plan for the present types of its variables.

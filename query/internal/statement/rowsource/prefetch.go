@@ -78,17 +78,14 @@ func (s *Transaction) lockRange(ctx context.Context, _ []meta.Span, keys []strin
 	return rows, true, nil
 }
 
-// FirstRows calls visit for the first n rows in [start, end). With all it does so only if there are no more. It reports whether it has.
-func (s *Transaction) FirstRows(ctx context.Context, start, end string, n int, all bool, visit func(key string, data []byte)) (ok bool, err error) {
+// ReadRange calls visit for the first or the last n rows in [start, end), in ascending order, if they are on this node.
+func (s *Transaction) ReadRange(ctx context.Context, start, end string, n int, last bool, visit func(key string, data []byte)) (bool, error) {
 	defer s.Tx.ReadBefore(s.Tx.ReadBefore(s.Before))
-	var rows []txn.Row
-	if all {
-		rows, ok, err = s.Tx.ScanLocal(ctx, []meta.Span{{Start: start, End: end}}, nil, n)
-	} else {
-		_, shardEnd := s.FirstShards(start, end, 1, false)
-		rows, ok, err = s.Tx.ScanLocalHead(ctx, meta.Span{Start: start, End: shardEnd}, n)
-		ok = ok && (len(rows) == n || shardEnd == end)
+	span := meta.Span{Start: start, End: end}
+	if ok, err := s.Tx.ScanLocalEdge(ctx, span, n, last, visit); ok || err != nil || !s.Tx.Wrote(start, end) {
+		return ok, err
 	}
+	rows, ok, err := s.Tx.ScanLocal(ctx, []meta.Span{span}, nil, n-1)
 	for i := 0; ok && i < len(rows); i++ {
 		visit(rows[i].Key, rows[i].Value)
 	}

@@ -23,14 +23,15 @@ import (
 type LargeValues = map[int]row.Large
 
 // appendEntries appends the key-value pairs of a row and its index entries, without writing them. It does write the
-// pieces of the row's large values to s, except for the columns in kept, whose pieces exist already.
-func (w Writer) appendEntries(list []catalog.Entry, s rowStore, t *catalog.Table, values []value.Value, kept LargeValues) ([]catalog.Entry, error) {
+// pieces of the row's large values to s, except for the columns in kept, whose pieces exist already. The row uses the memory of
+// the empty slice room, if it fits.
+func (w Writer) appendEntries(list []catalog.Entry, room []byte, s rowStore, t *catalog.Table, values []value.Value, kept LargeValues) ([]catalog.Entry, error) {
 	unmarkReferences(t, values)
 	large, err := w.PutLargeValues(t, values, kept, s.Put)
 	if err != nil {
 		return nil, err
 	}
-	return appendEntriesWith(list, t, values, t.AppendLarge(make([]byte, 0, usualRowBytes), values, large)), nil
+	return appendEntriesWith(list, t, values, t.AppendLarge(room, values, large)), nil
 }
 
 // PutLargeValues passes the pieces of a row's large values to put, except for the columns in kept. put must not modify them. It returns

@@ -100,18 +100,25 @@ func (s *Store) Put(ctx context.Context, rows [][]value.Value) (stored int, err 
 	// 3. Encode the rows and their index entries.
 	var few [fewEntries]catalog.Entry
 	var oneEnd [1]int
+	var room []byte
 	computed, entries, ends := t.Computed(), slices.Grow(few[:0], n*(1+len(t.Indexes))), slices.Grow(oneEnd[:0], n)
 	for i, values := range after {
 		large := s.kept[s.stored+i]
 		if kept != nil {
 			large = kept[i]
 		}
+		if cap(room) < usualRowBytes {
+			room = make([]byte, 0, min(n-i, rowsPerAllocation)*usualRowBytes)
+		}
 		first := len(entries)
-		if entries, err = s.w.appendEntries(entries, tx, computed, values, large); err == nil && i+1 < n {
+		if entries, err = s.w.appendEntries(entries, room, tx, computed, values, large); err == nil && i+1 < n {
 			err = tx.Stream(ctx) // sends pieces of large values before the next row adds more
 		}
 		if err != nil {
 			return 0, err
+		}
+		if size := len(entries[first].Value); size <= cap(room) {
+			room = room[size:size]
 		}
 		entries = entries[:first+len(changedEntries(computed, entries[first:], before[i], values))]
 		ends = append(ends, len(entries))
@@ -279,6 +286,9 @@ func NumberRows(t *catalog.Table, rows [][]value.Value, id int64) {
 	}
 }
 
+// rowsPerAllocation is how many encoded rows of the usual size share their memory.
+const rowsPerAllocation = 64
+
 // RowsPerWrite is how many rows are written at a time.
 const RowsPerWrite = 4_000
 
@@ -294,7 +304,7 @@ func (w Writer) PutRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, rows 
 // as they are. The table and the rows include the values that indexes compute: see WithComputed. kept is from ReleaseStoredValues.
 func (w Writer) PutRow(ctx context.Context, s rowStore, t *catalog.Table, values, old []value.Value, kept LargeValues) error {
 	var few [fewEntries]catalog.Entry
-	list, err := w.appendEntries(few[:0], s, t, values, kept)
+	list, err := w.appendEntries(few[:0], make([]byte, 0, usualRowBytes), s, t, values, kept)
 	if err == nil && old != nil {
 		if err = removeRow(ctx, s, t, old, values); err == nil {
 			err = deleteTokens(s, t, old, values)

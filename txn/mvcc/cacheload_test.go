@@ -42,12 +42,12 @@ func TestAscendingInsertsNeedNoSearch(t *testing.T) {
 	require.LessOrEqual(t, searches(func(int) string { return fmt.Sprint(rng.Uint64()) }), int64(inserts))
 }
 
-// No span hides a key, whether that comes by a write, a block or a snapshot.
-func TestEmptySpansHideNoKey(t *testing.T) {
+// No gap hides a key, whether that comes by a write, a block or a snapshot.
+func TestGapsHideNoKey(t *testing.T) {
 	seed := harness.Seed()
 	t.Logf("PHANTOM_SEED=%d", seed)
 	rng, r := rand.New(rand.NewPCG(seed, 5)), newRig(t)
-	r.rowCacheBytes = rowcache.MinBytes // so that it rarely answers first
+	r.rowCacheBytes = rowcache.MinBytes // so that it evicts
 	r.crash()
 	key := func(i int) string { return fmt.Sprintf("%05d", i) }
 	written := map[int]bool{}
@@ -77,13 +77,13 @@ func TestEmptySpansHideNoKey(t *testing.T) {
 	}
 }
 
-// A search that a write overtakes leaves no span.
-func TestEmptySpansUnderConcurrentWrites(t *testing.T) {
+// A search that a write overtakes leaves no gap.
+func TestGapsUnderConcurrentWrites(t *testing.T) {
 	const last = 3000
 	r := newRig(t)
 	r.rowCacheBytes = rowcache.MinBytes
 	r.crash()
-	key := func(i int64) string { return fmt.Sprintf("%03x", last-i) } // descending, so that each write leaves a span to find again
+	key := func(i int64) string { return fmt.Sprintf("%03x", last-i) } // descending, so that each write leaves a gap to find again
 	var applied atomic.Int64
 	var readers sync.WaitGroup
 	for range 2 {

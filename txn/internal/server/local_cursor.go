@@ -1,0 +1,122 @@
+package server
+
+import (
+	"context"
+	"strings"
+	"sync"
+
+	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
+	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
+	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
+	"github.com/phantomdb/phantomdb/txn/mvcc"
+)
+
+// A Cursor reads from the row cache of a leaseholder on the client's node, at one timestamp. It checks the lease once, and its reads take
+// no latch and add no record to the timestamp cache. Each does this instead:
+//
+//  1. It reads the rows, and leaves its timestamp in their leaves of the row cache.
+//  2. It looks for latches of writers and for intents, and gives up if there are any.
+//  3. It gives up if a batch has changed the cache since step 1.
+//
+// A writer takes its latch before it asks for the last read of its keys. So one that step 2 does not find either sees the timestamp and
+// writes above it, or has been applied: before step 1, which then has read its version, or after, which step 3 notices.
+//
+// The zero Cursor is closed. A read that gives up has had no effect but on later timestamps, and takes the general path.
+type Cursor struct {
+	s    *Leaseholder
+	from consensus.NodeID
+	at   hlc.Timestamp
+	txn  id.Key
+}
+
+// IsOpenFor reports whether the cursor can read a key at a timestamp.
+func (c *Cursor) IsOpenFor(key string, at hlc.Timestamp) bool { return c.at == at && c.s.Serves(key) }
+
+// OpenCursor returns a cursor for the shard, or a closed one.
+func (s *Leaseholder) OpenCursor(ctx context.Context, from consensus.NodeID, v *protocol.ReadView) Cursor {
+	if s.p.monitor.IsFenced() || !shortcut.Cursor.On() || !shortcut.LocalCall.On() || s.PrepareSnapshotRead(ctx, v) != nil {
+		return Cursor{}
+	}
+	// A successor begins above the bound that this lease hands over, or above its expiry. So no write of a successor can be at or below
+	// the cursor's timestamp, however long it stays open.
+	s.reads.RaiseTop(v.At)
+	if lease, holds := s.r.Holds(); !holds || lease.Term != s.term || s.checkGeneration() != nil {
+		return Cursor{}
+	}
+	s.noteUse()
+	return Cursor{s, from, v.At, v.Txn}
+}
+
+// Get reads a key. The value is in the memory of buf if it fits.
+func (c *Cursor) Get(key string, buf []byte) (_ protocol.KeyRead, ok bool) {
+	store := c.s.store
+	writes := store.CacheWrites()
+	v, ok := store.ReadCached(key, buf, c.at, c.txn)
+	ok = ok && v.TS <= c.at && c.s.latches.IsFreeToRead(key, "") && (!store.MayHaveIntents() || len(store.Intents(key)) == 0)
+	if !shortcut.Cursor.Count(ok && c.confirm(key, key, writes)) {
+		return protocol.KeyRead{}, false
+	}
+	return protocol.NewKeyRead(&v, 0), true
+}
+
+// confirm is step 3 for the keys from first to last. It also counts the read as load of the shard.
+func (c *Cursor) confirm(first, last string, writes uint64) bool {
+	s := c.s
+	// The end of a lease releases the latches of writes that may yet be applied, and a split takes keys away.
+	return s.store.CacheWrites() == writes && c.at >= s.store.State().Threshold && s.CheckActive() == nil && s.r.AdmitFor(c.from, s.generation, first, last)
+}
+
+var idleScans = sync.Pool{New: func() any { return new(rowcache.Scan) }}
+
+// Scan calls visit for the first or the last n rows of a span, in ascending order, if it returns true. Its arguments are valid during the
+// call. It returns the part of the span that it has read.
+func (c *Cursor) Scan(ctx context.Context, span meta.Span, n int, last bool, visit func(key string, value []byte, ts hlc.Timestamp)) (read meta.Span, ok bool) {
+	s, lastKey := c.s, span.End
+	if s.span.End != "" && span.End >= s.span.End {
+		lastKey = span.Start
+		if span.End > s.span.End {
+			return read, false
+		}
+	}
+	scan := idleScans.Get().(*rowcache.Scan) //nolint:forcetypeassert // the pool has no others
+	defer idleScans.Put(scan)
+	scan.Start, scan.End, scan.Rows, scan.Backward, scan.Read = span.Start, span.End, n, last, rowcache.Read{At: c.at, By: c.txn}
+	scan.MaxBytes = shortcut.Cursor.LimitBytes(MaxLocalScanBytes)
+	writes, ok, _ := s.store.ScanCached(ctx, scan) // the general path reports an error
+	if ok && scan.Len() == n {
+		if edge, _ := scan.Row(n - 1); last {
+			span.Start = strings.Clone(edge)
+		} else {
+			span.End = edge + "\x00"
+		}
+	}
+	ok = ok && s.latches.IsFreeToRead(span.Start, span.End) && (!s.store.MayHaveIntents() || !s.hasIntentsIn(span.Start, span.End))
+	if !shortcut.Cursor.Count(ok && c.confirm(span.Start, lastKey, writes)) {
+		return read, false
+	}
+	for i := range scan.Len() {
+		if last {
+			i = scan.Len() - 1 - i
+		}
+		key, row := scan.Row(i)
+		visit(key, mvcc.CachedValue(row), hlc.Timestamp(scan.Version(i)))
+	}
+	return span, true
+}
+
+func (s *Leaseholder) hasIntentsIn(start, end string) (some bool) {
+	s.store.IntentsIn(start, end, func(*mvcc.Intent) bool {
+		some = true
+		return false
+	})
+	return some
+}
+
+// lastReadOf returns an upper bound of the timestamps at which other transactions than except have read a key.
+func (s *Leaseholder) lastReadOf(key string, except id.Key) hlc.Timestamp {
+	return max(s.reads.Max(key, except), s.store.LastCachedRead(key, except))
+}
