@@ -12,7 +12,8 @@ type logWrite struct {
 	r          *replica
 	responses  []*pb.Message
 	term       uint64 // term of the leader that proposed ownBatches
-	ownBatches int
+	ownBatches int32
+	isDriven   bool // see wakeForProposal
 	err        error
 	times      *writeTimes // nil unless it has a metered batch
 }
@@ -23,8 +24,16 @@ func (d *logWrite) Written(err error) {
 	if d.times != nil {
 		d.times.syncTime = d.r.host.log.Disk().SyncTime()
 	}
-	d.r.worker.post(input{kind: inputLogWritten, h: d.r.host, r: d.r, msg: d})
+	in := input{kind: inputLogWritten, h: d.r.host, r: d.r, msg: d}
+	if d.isDriven {
+		d.r.worker.postQuietly(in)
+		return
+	}
+	d.r.worker.post(in)
 }
+
+// CallsFlush tells the log that the proposer of the write flushes it.
+func (d *logWrite) CallsFlush() bool { return d.isDriven }
 
 // appendLog starts to write a MsgStorageAppend to the log; logWritten sends its responses. A
 // message with a snapshot starts the installation instead, and later messages are queued until that
@@ -48,7 +57,10 @@ func (r *replica) appendLog(m *pb.Message) {
 		r.log.Append(hs, m.GetEntries(), nil)
 		return
 	}
-	w := &logWrite{r: r, responses: m.GetResponses(), term: r.term, ownBatches: own}
+	w := &logWrite{r: r, responses: m.GetResponses(), term: r.term, ownBatches: int32(own), isDriven: r.worker.drive != notDriven}
+	if w.isDriven {
+		r.worker.drive = mustFlush
+	}
 	if r.times.isWriteDue {
 		r.timeWrite(w, m.GetEntries())
 	}
@@ -63,7 +75,7 @@ func (r *replica) logWritten(d *logWrite) {
 		return
 	}
 	if r.role == raft.StateLeader && d.term == r.term {
-		r.unstable -= d.ownBatches
+		r.unstable -= int(d.ownBatches)
 		if d.ownBatches > 0 {
 			r.noteStable()
 		}

@@ -17,6 +17,8 @@
 //  4. When a quorum has acknowledged the entry, the machine applies it and one closed channel wakes
 //     all clients of the batch.
 //
+// With Options.ProposersFlush, the first caller of an idle group without followers takes all these steps itself.
+//
 // # Invariants
 //
 //  1. A vote or acknowledgement leaves the node only after the log entries and HardState it attests
@@ -47,5 +49,5 @@
 // # Concurrency
 //
 // Host and Pool are safe for concurrent use. Each group runs on one worker of the pool.
-// Options.Events is called by the workers and by the ticker, concurrently.
+// Options.Events is called in the passes of the workers and by the ticker, concurrently.
 package consensus

@@ -62,9 +62,6 @@ func (h *Host) propose(ctx context.Context, g GroupID, kind byte, c Command) (Re
 	if err != nil {
 		return Result{}, err
 	}
-	if c.Placed != nil {
-		c.Placed()
-	}
 	result, err := b.wait(ctx, g, pos, c.Quit)
 	switch {
 	case !isMetered:
@@ -104,7 +101,7 @@ const commandOverhead = 32
 // maxFormat bounds Command.Format so that it fits into commandOverhead.
 const maxFormat = 1<<14 - 1
 
-// enqueue charges a command to the quotas, adds it to the open batch and wakes the worker. It returns the batch and the
+// enqueue charges a command to the quotas, adds it to the open batch and has that proposed. It returns the batch and the
 // command's position in it. It rejects a command that is too large or exceeds a quota, and all commands if the replica does
 // not lead or has stopped.
 func (r *replica) enqueue(kind byte, c *Command, isMetered bool) (*batch, int, error) {
@@ -149,8 +146,11 @@ func (r *replica) enqueue(kind byte, c *Command, isMetered bool) (*batch, int, e
 	wake := !r.queued
 	r.queued = true
 	r.mu.Unlock()
+	if c.Placed != nil {
+		c.Placed()
+	}
 	if wake {
-		r.worker.post(input{kind: inputPropose, h: r.host, r: r})
+		r.wakeForProposal()
 	}
 	return b, pos, nil
 }

@@ -44,7 +44,8 @@ type call struct {
 	done chan struct{}
 }
 
-// A worker runs the replicas of its groups. All calls into their RawNodes happen on its goroutine.
+// A worker runs the replicas of its groups. All calls into their RawNodes happen in its passes, which run on its goroutine unless a
+// proposer takes a turn: see passFor.
 type worker struct {
 	pool *Pool
 	id   int
@@ -52,6 +53,7 @@ type worker struct {
 
 	mu       sync.Mutex
 	inbox    []input // guarded by mu
+	isTaken  bool    // guarded by mu; a goroutine has the turn, and looks at the inbox when it ends that
 	deferred []input // guarded by mu; for the next Run of a manual pool
 
 	// For the watchdogs of the hosts: serving is the host the worker works for, nil between passes,
@@ -59,7 +61,8 @@ type worker struct {
 	serving  atomicptr.Pointer[Host]
 	progress atomic.Uint64
 
-	// Owned by the worker.
+	// Owned by the goroutine that has the turn.
+	drive           driveState
 	servingHost     *Host // same as serving
 	steps           uint64
 	spareInbox      []input
@@ -81,7 +84,7 @@ const maxSpareInputs = 1 << 14
 func (w *worker) post(in input) {
 	w.mu.Lock()
 	w.inbox = append(w.inbox, in)
-	first := len(w.inbox) == 1
+	first := len(w.inbox) == 1 && !w.isTaken
 	w.mu.Unlock()
 	if first {
 		w.signal()
@@ -117,8 +120,9 @@ func (w *worker) postMessage(in input) bool {
 	if n < maxInboxMessages {
 		w.inbox = append(w.inbox, in)
 	}
+	first := n == 0 && !w.isTaken
 	w.mu.Unlock()
-	if n == 0 {
+	if first {
 		w.signal()
 	}
 	return n < maxInboxMessages
@@ -126,15 +130,18 @@ func (w *worker) postMessage(in input) bool {
 
 // takeInbox returns the inputs of the inbox and leaves it empty.
 func (w *worker) takeInbox() []input {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.swapInbox()
+}
+
+// swapInbox is takeInbox for a caller that holds mu.
+func (w *worker) swapInbox() (in []input) {
 	spare := w.spareInbox[:0]
 	if cap(spare) > maxSpareInputs {
 		spare = nil
 	}
-	w.mu.Lock()
-	in := w.inbox
-	w.inbox = spare
-	w.mu.Unlock()
-	w.spareInbox = nil
+	in, w.inbox, w.spareInbox = w.inbox, spare, nil
 	return in
 }
 
@@ -147,6 +154,9 @@ func (w *worker) loop() {
 		case <-w.pool.quit:
 			return
 		}
+		if !w.takeTurn() {
+			continue
+		}
 		for {
 			for range w.pool.opts.Yields {
 				runtime.Gosched()
@@ -155,8 +165,32 @@ func (w *worker) loop() {
 				break
 			}
 		}
+		w.endTurn()
 	}
 }
+
+// takeTurn reports whether the caller may run passes. It must then call endTurn.
+func (w *worker) takeTurn() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	wasTaken := w.isTaken
+	w.isTaken = true
+	return !wasTaken
+}
+
+// endTurn leaves the remaining work to the worker's goroutine.
+func (w *worker) endTurn() {
+	w.mu.Lock()
+	hasWork := len(w.inbox) > 0 || w.hasLaterWork()
+	w.isTaken = false
+	w.mu.Unlock()
+	if hasWork {
+		w.signal()
+	}
+}
+
+// hasLaterWork reports whether the last pass has left work to the next.
+func (w *worker) hasLaterWork() bool { return len(w.nextPass)+len(w.commitDeferrers) > 0 }
 
 // beginStep records for the watchdogs that the next step works for h. A watchdog loads serving
 // before progress.
@@ -172,8 +206,10 @@ func (w *worker) beginStep(h *Host) {
 // pass handles all present inputs, then drains each replica they marked dirty, then sends one
 // message batch per destination and flushes each log once. It returns the amount of work, which is 0 if there was none except
 // deferred commit messages. With a manual pool a call may mark replicas dirty without an input.
-func (w *worker) pass() int {
-	in := w.takeInbox()
+func (w *worker) pass() int { return w.passOver(w.takeInbox()) }
+
+// passOver is pass for inputs that were taken from the inbox.
+func (w *worker) passOver(in []input) int {
 	w.passes++
 	for _, r := range w.nextPass {
 		r.markDirty()

@@ -118,7 +118,12 @@ func (d *Disk) addWaiter(l *Log, done Completion) {
 	} else if d.buf.bytes < d.opts.MaxBufferBytes {
 		return
 	}
-	if !d.opts.Inline {
+	d.wakeFlusherFor(done)
+}
+
+// wakeFlusherFor wakes the flusher, unless another goroutine is going to call Flush. done may be nil.
+func (d *Disk) wakeFlusherFor(done Completion) {
+	if c, ok := done.(interface{ CallsFlush() bool }); !d.opts.Inline && !(ok && c.CallsFlush()) {
 		signal(d.flushWake)
 	}
 }
@@ -142,9 +147,7 @@ func (d *Disk) addRecordWaiter(g *Group, done Completion) (stable bool) {
 		// An earlier flush syncs it, so the next one need not.
 		g.reportingFlush = d.flushesBegun + 1
 		d.buf.waiters = append(d.buf.waiters, waiter{g.log, done})
-		if !d.opts.Inline {
-			signal(d.flushWake)
-		}
+		d.wakeFlusherFor(done)
 	default:
 		d.addGroupWaiter(g, done)
 	}

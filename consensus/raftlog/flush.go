@@ -15,7 +15,11 @@ const keepBufferBytes = 4 << 20
 // collects garbage when that is due.
 func (d *Disk) Flush() error {
 	d.flush(false)
-	if d.opts.Inline && d.needsGC() {
+	switch {
+	case !d.needsGC():
+	case !d.opts.Inline:
+		signal(d.prepareWake)
+	default:
 		select {
 		case d.gcLock <- struct{}{}:
 			d.collectGarbage()
@@ -26,16 +30,12 @@ func (d *Disk) Flush() error {
 	return d.Err()
 }
 
-// flushLoop flushes whenever it is woken, until stopFlusher is closed. It signals prepareWake when
-// garbage collection is due.
+// flushLoop flushes whenever it is woken, until stopFlusher is closed.
 func (d *Disk) flushLoop() {
 	for {
 		select {
 		case <-d.flushWake:
-			d.flush(false)
-			if d.needsGC() {
-				signal(d.prepareWake)
-			}
+			_ = d.Flush() // the Completions get the error
 		case <-d.stopFlusher:
 			return // Close does the last flush
 		}

@@ -12,6 +12,8 @@ import (
 // with the error that stopped the Disk. The caller is the flusher or Flush, or the write itself if
 // the Log or Disk is closed or there is nothing to wait for. Written must not block, call Flush or
 // write to the log. The writes to a Group succeed in their order, as Raft requires of its storage.
+//
+// If it has a method CallsFlush() bool that returns true, its write does not wake the flusher, and the writer must call Flush.
 type Completion interface{ Written(err error) }
 
 // A Group is the log of one replica. It implements raft.Storage except InitialState and Snapshot.

@@ -1,0 +1,88 @@
+package consensus
+
+import (
+	"fmt"
+	"runtime/debug"
+
+	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
+)
+
+// A proposal passes from its client to the worker, the log's flusher, the worker and the client again. On a node that is not busy each of
+// these steps wakes a thread, which costs more than its work. So the client of a group without followers takes the steps itself, like a
+// backend in PostgreSQL's XLogFlush. Those who propose meanwhile share the next batch, which the worker drives.
+//
+// A group with followers gains little, since its messages wake threads anyway. And its clients must not wait for a stalled disk while
+// another replica takes over.
+
+// A driveState says whether a pass runs on a proposer's goroutine, which can flush the log afterwards.
+type driveState uint8
+
+const (
+	notDriven driveState = iota
+	canFlush
+	mustFlush // a write has not woken the flusher
+)
+
+// wakeForProposal makes the replica propose its queue. It may wait for the log and apply the batch.
+func (r *replica) wakeForProposal() {
+	w, in, disk := r.worker, input{kind: inputPropose, h: r.host, r: r}, r.host.log.Disk()
+	if !r.mayBeDriven() {
+		w.post(in)
+		return
+	}
+	w.postQuietly(in)
+	if w.passFor(r, canFlush) == mustFlush {
+		_ = disk.Flush() // the write gets the error too
+		w.passFor(r, notDriven)
+	}
+}
+
+func (r *replica) mayBeDriven() bool {
+	pool, disk := &r.worker.pool.opts, r.host.log.Disk()
+	if !r.host.opts.ProposersFlush || pool.Manual || pool.Charge != nil || disk.Inline() {
+		return false
+	}
+	_, isFlushing := disk.Progress()
+	return !isFlushing && len(atomicptr.Load(&r.publishedConfig).members) == 1 && !rarely("leave a proposal to the worker")
+}
+
+// postQuietly adds an input, for which the caller or the proposer of its write calls passFor.
+func (w *worker) postQuietly(in input) {
+	w.mu.Lock()
+	w.inbox = append(w.inbox, in)
+	w.mu.Unlock()
+}
+
+// passFor runs a pass on the caller's goroutine, if all of the worker's work is one input of r: the caller must not wait for other
+// groups. Otherwise it wakes the worker. It returns the state after the pass.
+func (w *worker) passFor(r *replica, state driveState) driveState {
+	w.mu.Lock()
+	isIdle := !w.isTaken && len(w.inbox) > 0
+	isAlone := isIdle && len(w.inbox) == 1 && w.inbox[0].r == r && !w.hasLaterWork()
+	var in []input
+	if isAlone {
+		w.isTaken, in = true, w.swapInbox()
+	}
+	w.mu.Unlock()
+	if !isAlone {
+		if isIdle {
+			w.signal()
+		}
+		return notDriven
+	}
+	defer crashOnPanic()
+	w.drive = state
+	w.passOver(in)
+	state, w.drive = w.drive, notDriven
+	w.endTurn()
+	return state
+}
+
+// crashOnPanic ends the process, as a panic of the worker's goroutine does. A proposer might recover, and leave a batch half applied.
+func crashOnPanic() {
+	if p := recover(); p != nil {
+		text := fmt.Sprintf("%v\n\n%s", p, debug.Stack())
+		go panic(text)
+		select {}
+	}
+}
