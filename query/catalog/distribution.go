@@ -18,13 +18,7 @@ const maxCommon, maxParts = 32, 32
 // fillFromSample sets the most common values and the histogram bounds from a column of a sample of rows. Among many values, a
 // common one must occur minCommon times.
 func (d *Distribution) fillFromSample(sample [][]value.Value, column, minCommon int) {
-	var list []value.Value
-	for _, values := range sample {
-		if v := values[column]; !v.IsNull() {
-			list = append(list, v)
-		}
-	}
-	slices.SortFunc(list, value.Compare)
+	list := sortedColumn(sample, column)
 	type run struct{ start, n int }
 	var runs []run
 	for i, v := range list {
@@ -40,25 +34,72 @@ func (d *Distribution) fillFromSample(sample [][]value.Value, column, minCommon 
 	})
 	slices.SortStableFunc(common, func(a, b run) int { return cmp.Compare(b.n, a.n) })
 	common = common[:min(len(common), maxCommon)]
-	taken := map[int]bool{}
+	rest := len(list)
 	for _, r := range common {
-		taken[r.start] = true
+		rest -= r.n
 		d.Common = append(d.Common, list[r.start])
 		d.Shares = append(d.Shares, float64(r.n)/float64(len(sample)))
 	}
-	var rest []value.Value
-	for _, r := range runs {
-		if !taken[r.start] {
-			rest = append(rest, list[r.start:r.start+r.n]...)
-		}
-	}
-	if len(rest) < 2 {
+	if rest < 2 {
 		return
 	}
-	parts := min(maxParts, len(rest)-1)
+	slices.SortFunc(common, func(a, b run) int { return cmp.Compare(a.start, b.start) })
+	parts := min(maxParts, rest-1)
 	for i := range parts + 1 {
-		d.Bounds = append(d.Bounds, rest[i*(len(rest)-1)/parts])
+		at := i * (rest - 1) / parts // among the values that are not common
+		for _, r := range common {
+			if r.start <= at {
+				at += r.n
+			}
+		}
+		d.Bounds = append(d.Bounds, list[at])
 	}
+}
+
+// sortedColumn returns the values of a column that are not null, in order. It sorts their positions by a number that decides most
+// comparisons, as PostgreSQL's abbreviated keys do: values are slow to move and to compare.
+func sortedColumn(rows [][]value.Value, column int) []value.Value {
+	type entry struct {
+		key uint64
+		row int
+	}
+	entries := make([]entry, 0, len(rows))
+	for i, values := range rows {
+		if v := &values[column]; !v.IsNull() {
+			entries = append(entries, entry{abbreviate(v), i})
+		}
+	}
+	if len(entries) == 0 {
+		return nil
+	}
+	isWhole := rows[entries[0].row][column].Kind().Layout() == value.LayoutInts
+	slices.SortFunc(entries, func(a, b entry) int {
+		if a.key != b.key || isWhole {
+			return cmp.Compare(a.key, b.key)
+		}
+		if x, y := &rows[a.row][column], &rows[b.row][column]; *x != *y {
+			return value.Compare(*x, *y)
+		}
+		return 0
+	})
+	list := make([]value.Value, len(entries))
+	for i, e := range entries {
+		list[i] = rows[e.row][column]
+	}
+	return list
+}
+
+// abbreviate returns a number that is not greater than that of a greater value of the same kind.
+func abbreviate(v *value.Value) uint64 {
+	switch kind := v.Kind(); {
+	case kind.Layout() == value.LayoutInts:
+		return uint64(v.Int()) ^ 1<<63
+	case kind.Bytes() && kind.Exact():
+		var first [8]byte
+		copy(first[:], v.Text())
+		return binary.BigEndian.Uint64(first[:])
+	}
+	return 0
 }
 
 // A Distribution describes the values of a column: the number of distinct ones, the most common ones, and a
