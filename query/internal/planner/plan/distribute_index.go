@@ -138,7 +138,20 @@ func (d *distributor) chooseIndex(f *Filter, conds, given []*Expr) *indexPath {
 	if best != nil && (isKeyLookup(f, nil) || d.rows != nil && s.findsByKey(conds)) && !d.beatsKeyRange(best, s, conds) {
 		return nil
 	}
+	if best != nil && !d.beatsUniqueKeys(best, s, Conjuncts(f.Cond)) {
+		return nil
+	}
 	return best
+}
+
+// beatsUniqueKeys reports whether an index scan is cheaper than the keys of a unique index that conditions list, if they do. Package exec
+// looks these up by itself.
+func (d *distributor) beatsUniqueKeys(w *indexPath, s *Scan, conds []*Expr) bool {
+	x, keys := UniqueKeysOf(s, conds, IsKeyValue)
+	if x == nil || d.rows == nil {
+		return x == nil
+	}
+	return w.cost < costSeek+costEntry*float64(len(keys.Values))+costFetch*d.rowsIn(keys, s)
 }
 
 // withValues returns a filter with values in the place of the parameters after the first ones. It returns other operators unchanged.
