@@ -183,5 +183,11 @@ func TestKeptPlansOfFunctionsFollowChanges(t *testing.T) {
 			}
 			call(c.want)
 		}
+		play(t, other, []step{
+			{SQL: "create function h() returns int immutable language sql as 'select 1'"},
+			{SQL: "create function redefine(b bool) returns int language plpgsql as $$ begin " +
+				"if b then create or replace function h() returns int immutable language sql as 'select 2'; end if; return h(); end $$"},
+			{SQL: "begin"}, {"select redefine(true)", []string{"2"}}, {SQL: "rollback"}, {"select redefine(false)", []string{"1"}},
+		})
 	})
 }

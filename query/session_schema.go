@@ -100,11 +100,17 @@ func (s *Session) plans() *planCache {
 	return s.ownPlans
 }
 
+// dropOwnPlans forgets what was planned for definitions that only this session has seen, also in its functions.
+func (s *Session) dropOwnPlans() {
+	s.ownPlans = nil
+	s.calls.definitions++
+}
+
 // endEdits undoes the DDL of the transaction unless that has committed.
 func (s *Session) endEdits() {
 	if s.overlay.IsEditing() {
 		s.overlay.End()
-		s.ownPlans = nil
+		s.dropOwnPlans()
 	}
 }
 
@@ -147,7 +153,7 @@ func (s *Session) dropTemporary(ctx context.Context) error {
 		return err
 	}
 	s.overlay.Clear()
-	s.ownPlans = nil
+	s.dropOwnPlans()
 	return s.db.Refresh(ctx)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/internal/base/stats"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -439,5 +440,64 @@ func TestPreparedOutlivesItsPlans(t *testing.T) {
 			run(t, s, "select 1 from d")
 			require.Zero(t, p.KeptPlans(), "an idle statement keeps an old version of the catalog")
 		}
+	})
+}
+
+// A join that finds its rows by key in the place of a scan locks only those that the statement returns or changes.
+func TestJoinByKeyLocksNoOtherRows(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e := boot(t, 1, 0).Engines[0]
+		s, holder := e.Session(), e.Session()
+		defer s.Close(t.Context())
+		defer holder.Close(t.Context())
+		sqltest.RunEach(t, s, "create table job (id int primary key, is_new bool, v int)", "create table pick (id int primary key, job int)",
+			"insert into job select g, g % 2 = 0, g from generate_series(1, 10) g", "insert into pick select g, g from generate_series(1, 8) g",
+			"analyze", "set lock_timeout = '1s'")
+		sqltest.RunEach(t, holder, "begin", "select from job where id = 3 for update")
+		for _, level := range []string{"read committed", "repeatable read", "serializable"} {
+			play(t, s, []step{
+				{SQL: "begin isolation level " + level},
+				{"select j.id from pick p join job j on j.id = p.job order by j.is_new desc, j.id limit 1 for update of j", []string{"2"}},
+				{"select j.id from job j join job x on x.id = j.id + 1 where j.is_new order by 1 for update of j", []string{"2", "4", "6", "8"}},
+				{SQL: "update job j set v = x.v from job x where x.id = j.id + 1 and j.is_new"},
+				{"select j.id from pick p join job j on j.id = p.job where p.id = 3 for update of j", []string{"!55P03"}},
+				{SQL: "rollback"},
+			})
+		}
+	})
+}
+
+// The texts that a plan has built for earlier rows must not exhaust the memory of its statement.
+func TestRowPlanGivesUpBuildingTexts(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 0)
+		e, err := query.New(w.Node(1), w.Clients[0], query.Options{StatementBytes: 16 << 20})
+		require.NoError(t, err)
+		s := e.Session()
+		defer s.Close(t.Context())
+		play(t, s, []step{
+			{SQL: "create table t (id int primary key, x text)"},
+			{SQL: "insert into t select g, 'x' from generate_series(1, 2000) g"},
+			{SQL: "analyze"},
+			{"select count(*) from t where id <= 200 and octet_length(repeat(x, 3000000)) > id", []string{"200"}},
+		})
+	})
+}
+
+// Listed keys of a unique index beat another index on their first column, unless that has fewer entries.
+func TestUniqueKeysBeatWiderIndex(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 0).Engines[0].Session()
+		defer s.Close(t.Context())
+		sqltest.RunEach(t, s, "create table t (id int primary key, a int, b int, c int, v int, unique (a, b))", "create index by_a on t (a)",
+			"create index by_c on t (c)", "insert into t select g, g / 200, g % 200, g, g from generate_series(0, 9999) g")
+		planOf := func(cond string) string { return fmt.Sprint(run(t, s, "explain select v from t where "+cond).Rows) }
+		for range 2 {
+			for _, cond := range []string{"a = 7 and b in (1, 2, 3, 4, 5)", "a = 7 and b = any('{1, 2}')", "a in (7, 8) and b = 3", "a = 7 and (b = 1 or b = 2)"} {
+				require.NotContains(t, planOf(cond), "by_a", cond)
+			}
+			play(t, s, []step{{"select sum(v) from t where a = 7 and b in (1, 2, 200)", []string{"2803"}}, {SQL: "analyze"}})
+		}
+		require.Contains(t, planOf("a = 7 and b in (1, 2, 3, 4, 5) and c = 1402"), "by_c")
 	})
 }

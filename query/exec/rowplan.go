@@ -166,8 +166,12 @@ func (p *RowPlan) Run(ctx context.Context, in *Input, source RowSource) ([][]val
 	r.ownInput.Params, r.ownInput.Now, r.ownInput.Memory, r.ownInput.Calls = in.Params, in.Now, in.Memory, in.Calls
 	r.ownInput.Variables = in.Variables
 	r.pairsLeft, r.bytesLeft = pairsPerRow*shortcut.RowPlan.Limit(maxRowPlanRows), maxRowPlanBytes
+	r.built.mayRepeat = !p.isBounded // it counts the texts of all rows, which a Program frees batch by batch
 	defer p.recycle(r)
 	if err := p.root(r); err != nil {
+		if errors.Is(err, errTooManyRows) {
+			err = ErrNeedsProgram
+		}
 		if errors.Is(err, ErrNeedsProgram) && !p.isBounded {
 			p.pause.Store(int32(shortcut.RowPlan.Limit(rowPlanPause)))
 		}

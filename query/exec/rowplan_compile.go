@@ -37,7 +37,9 @@ type rowScope struct {
 	// keyed is the scan that a join reads for each of its left rows, in the ranges keys.
 	keyed *plan.Scan
 	keys  *plan.KeyRanges
-	chunk *rowChunk
+	// replacesScan says that a Program would read all of keyed, and so lock none of its rows yet.
+	replacesScan bool
+	chunk        *rowChunk
 }
 
 // A gatherScope has the inputs that a Gather would send, and the scope in which they run.
@@ -253,7 +255,8 @@ func (c *rowCompiler) values(v *plan.Values, need needs) *rowOp {
 	}
 	c.hasList = c.hasList || len(rows) > 1
 	op := &rowOp{isSingle: len(rows) <= 1}
-	op.run = func(r *rowRun) (err error) {
+	op.run = func(r *rowRun) error {
+		err := r.spend(len(rows))
 		for i := 0; err == nil && i < len(rows); i++ {
 			if err = r.assign(rows[i]); err == nil {
 				err = op.emit(r)

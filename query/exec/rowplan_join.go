@@ -19,7 +19,8 @@ func (c *rowCompiler) lookup(j *plan.Lookup, need needs) *rowOp {
 		return c.nestedLoop(&j.Join, need, c.rel)
 	}
 	s := j.Scan()
-	return c.keyedLoop(&j.Join, s, plan.PrefixRange(len(s.Table.Key), j.Keys), need)
+	keys := plan.PrefixRange(len(s.Table.Key), j.Keys)
+	return c.nestedLoop(&j.Join, need.with(keys.Values...), c.keyedBy(s, keys, false))
 }
 
 // probe compiles the read of a lookup join that has no keys.
@@ -27,20 +28,22 @@ func (c *rowCompiler) probe(p *plan.Probe, need needs) *rowOp {
 	if p.Search != nil {
 		return nil
 	}
-	return c.keyedBy(p.Scan, plan.RangesOfProbe(p))(p.Input, need)
+	return c.keyedBy(p.Scan, plan.RangesOfProbe(p), false)(p.Input, need)
 }
 
 // keyedBy returns rel for an operator whose scan s reads some ranges, instead of those of its own condition.
-func (c *rowCompiler) keyedBy(s *plan.Scan, keys *plan.KeyRanges) func(plan.Rel, needs) *rowOp {
+func (c *rowCompiler) keyedBy(s *plan.Scan, keys *plan.KeyRanges, replacesScan bool) func(plan.Rel, needs) *rowOp {
 	return func(r plan.Rel, need needs) *rowOp {
 		defer func(outer rowScope) { c.rowScope = outer }(c.rowScope)
-		c.keyed, c.keys = s, keys
+		c.keyed, c.keys, c.replacesScan = s, keys, replacesScan
 		return c.rel(r, need)
 	}
 }
 
+// keyedLoop compiles a join that reads some ranges of s for each left row, instead of all of it.
 func (c *rowCompiler) keyedLoop(j *plan.Join, s *plan.Scan, keys *plan.KeyRanges, need needs) *rowOp {
-	return c.nestedLoop(j, need.with(keys.Values...), c.keyedBy(s, keys))
+	c.plan.isBounded = false // the statement counts on a bounded plan to lock what it reads
+	return c.nestedLoop(j, need.with(keys.Values...), c.keyedBy(s, keys, true))
 }
 
 // join compiles a join that the planner has left to a hash table. For a few rows a lookup by its condition is cheaper than the scan of even a

@@ -170,7 +170,8 @@ func (c *rowCompiler) inKeyOrder(p *plan.Sort, need needs, demand func(r *rowRun
 // read compiles the read of the rows in some ranges of the primary key, or at some keys of a unique index.
 func (c *rowCompiler) read(s *plan.Scan, ranges *plan.KeyRanges, index *catalog.Index, need needs) *rowFetch {
 	t, columns := s.Table, s.Table.Key
-	f := &rowFetch{table: t, index: index, first: c.addSlots(len(t.Columns)), carried: s.Carried, unlocked: c.chunk != nil}
+	f := &rowFetch{table: t, index: index, first: c.addSlots(len(t.Columns)), carried: s.Carried}
+	f.unlocked = c.chunk != nil || (c.keyed == s && c.replacesScan)
 	if index != nil {
 		columns = index.Columns
 	}
