@@ -105,7 +105,7 @@ func (t *Table) Decode(key, data string, values []value.Value) error {
 	rest := key[prefixBytes:]
 	for _, i := range t.Key {
 		var err error
-		if values[i], rest, err = row.DecodeKey(rest, t.Columns[i].Type.Kind); err != nil {
+		if rest, err = row.DecodeKeyTo(&values[i], rest, t.Columns[i].Type.Kind); err != nil {
 			return err
 		}
 	}
@@ -131,7 +131,7 @@ func (t *Table) Decode(key, data string, values []value.Value) error {
 			continue
 		}
 		has, before := r.Has(), len(r.Large())
-		values[i] = r.Next(t.Columns[i].Type.Kind)
+		r.NextTo(&values[i], t.Columns[i].Type.Kind)
 		if !has && t.missingValues != nil {
 			values[i] = t.missingValues[i]
 		}
@@ -273,7 +273,7 @@ func decodeColumns(t *Table, key []int, entry string, values []value.Value) erro
 		return err
 	}
 	for _, i := range key {
-		values[i] = r.Next(t.Columns[i].Type.Kind)
+		r.NextTo(&values[i], t.Columns[i].Type.Kind)
 	}
 	return r.End()
 }

@@ -112,6 +112,17 @@ func DecodeKey(b string, k value.Kind) (v value.Value, rest string, err error) {
 	return value.NewInt(k, n), rest, err
 }
 
+// DecodeKeyTo is DecodeKey with the result in v, like Reader.NextTo.
+func DecodeKeyTo(v *value.Value, b string, k value.Kind) (rest string, err error) {
+	if b == "" || b[0] == null || k.Layout() != value.LayoutInts {
+		*v, rest, err = DecodeKey(b, k)
+		return rest, err
+	}
+	n, rest, err := decodeInt(b)
+	*v = value.NewInt(k, n)
+	return rest, err
+}
+
 // decodePeriod decodes the interval at the start of the key b, and returns the rest. It has months only if the days would overflow.
 func decodePeriod(b string) (value.Value, string, error) {
 	days, rest, err := decodeInt(b)

@@ -134,6 +134,21 @@ func (r *Reader) Next(k value.Kind) value.Value {
 	return value.NewInt(k, r.varint())
 }
 
+// NextTo is Next with the result in v. That is faster: the processor stalls on copying a result whose fields it has just stored.
+func (r *Reader) NextTo(v *value.Value, k value.Kind) {
+	i, layout := r.column, k.Layout()
+	switch {
+	case i >= r.columns || r.nulls[i/8]>>(i%8)&1 == 1 || (layout != value.LayoutInts && layout != value.LayoutTexts):
+		*v = r.Next(k)
+	case layout == value.LayoutInts:
+		r.column, r.at = i+1, i
+		*v = value.NewInt(k, r.varint())
+	default:
+		r.column, r.at = i+1, i
+		*v = value.NewString(k, r.bytes(k))
+	}
+}
+
 // wideMark replaces the high half of the coefficient of a wide numeric. No Decimal has it.
 const wideMark = math.MinInt64
 

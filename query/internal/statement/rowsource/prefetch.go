@@ -132,7 +132,8 @@ func (s *Transaction) PrefetchKeys(ctx context.Context, keys []string) error {
 
 // IsRemote reports whether reading the keys from first to last can need messages.
 func (s *Transaction) IsRemote(first, last string) bool {
-	return !s.Runner.IsSingleNode() && !s.Tx.LeadsKeys(first, last)
+	s.isSingleNode = s.isSingleNode || s.Runner.IsSingleNode()
+	return !s.isSingleNode && !s.Tx.LeadsKeys(first, last)
 }
 
 // prefetchedRows returns the rows in [start, end) if Prefetch has read them all.

@@ -44,7 +44,8 @@ type Transaction struct {
 	// Statistics say which tables are small. It may be nil.
 	Statistics *catalog.AllStatistics
 
-	prefetched []prefetchedSpans
+	prefetched   []prefetchedSpans
+	isSingleNode bool // known to be; asking reads the clock
 }
 
 // Changes describes the rows that a statement locks while it reads them. The zero value locks none.
