@@ -84,7 +84,7 @@ func (r *Requests) Metered(ctx context.Context) context.Context {
 func (r *Requests) End() { (*observedSession)(r).endTail() }
 
 // isOutermost reports whether the running statement has an account of its own.
-func (o *observedSession) isOutermost(depth int) bool {
+func (o *observedSession) isOutermost(depth int32) bool {
 	return o.depth == depth && o.session.guest == nil
 }
 

@@ -57,6 +57,7 @@ func (o *observedSession) markIdle(now time.Time) {
 // succeeded. It marks the session as idle unless a COPY follows.
 func (o *observedSession) countStatement(st *statement, began time.Time, cost cluster.Cost, r *Result, err error) {
 	now := time.Now()
+	o.turn.noteEnd(now)
 	if r == nil || r.Copy == nil {
 		o.markIdle(now)
 	}
@@ -217,8 +218,9 @@ type observedSession struct {
 	meter       *sessionMeter           // nil before the first statement
 	account     *sessionAccount         // see ownAccount
 	entry       *monitor.StatementCount // of the running statement, or else the last one; may be nil
-	depth       int                     // of the running statement; EXECUTE runs one inside itself
 	transaction uint64                  // counts the transactions, for the log
+	depth       int32                   // of the running statement; EXECUTE runs one inside itself
+	turn        cpuTurn
 }
 
 // OnCancel makes pg_cancel_backend call cancel to end the session's statement. It must be called before the first statement.

@@ -75,6 +75,7 @@ func (st *statement) runForClient(ctx context.Context) (*Result, error) {
 		s.hadLocks = s.holdsLocks()
 		if s.block.tx == nil {
 			s.observed.transaction++
+			s.observed.turn.yieldIfOver(began)
 		}
 	}
 	waits := s.observed.logLockWaits()
