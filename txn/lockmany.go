@@ -247,7 +247,11 @@ func (t *Tx) lockShard(ctx context.Context, span meta.Span, keys []string, q pro
 	q.ReadView = t.readView()
 	q.Confined = !q.NoWait && t.isConfinedAt(keys[0])
 	defer t.noteWaiting(keys[0]).End()
-	if s := t.localLeaseholder(keys[0], keys[len(keys)-1]); s != nil && !q.Values && s.PrepareRead(ctx, q.At) == nil {
+	s := t.leaseholder
+	if !s.Serves(span.Start) {
+		s = t.c.p.LeaseholderOf(span.Start) // leaseholderOf would change t, which the requests for other shards share
+	}
+	if s != nil && !q.Values && s.AdmitsLocal(t.clientNode(), span.Start, slices.Max(keys)) && s.PrepareRead(ctx, q.At) == nil {
 		q.Keys = slices.Clone(keys) // or those of all callers would escape to the heap
 		if found, err := s.LockMany(ctx, &q); isFinal(err) {
 			return found, err
