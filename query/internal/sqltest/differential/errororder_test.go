@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 )
@@ -161,18 +162,23 @@ type rowShape struct {
 
 var rowShapes = []rowShape{{"one row", 1, 0, 0}, {"among rows", 4, 2, 2}, {"two rows", 4, 1, 2}}
 
-// errorOrder returns a line for each way to write rows. All statements fail, so the tables stay as they are.
-func errorOrder(t *testing.T, address string) (lines []string) {
+// errorOrder returns a line for each way to write rows. All statements fail, so the tables stay as they are. The short form of a test
+// tries one in n, and leaves the other lines empty.
+func errorOrder(t *testing.T, address string, n int) (lines []string) {
 	c := newServer(t, address).admin
 	c.mustAsk(errorOrderSchema)
 	for _, triggers := range []string{"no trigger", "trigger"} {
-		for _, target := range writeTargets {
-			for _, path := range writePaths {
+		for i, target := range writeTargets {
+			for j, path := range writePaths {
 				if target.part != "1" && (!path.updates || path.name == "upsert updates") {
 					continue
 				}
-				for _, shape := range rowShapes {
-					lines = append(lines, fmt.Sprintf("%s, %s, %s, %s:%s", path.name, target.name, triggers, shape.name, c.rankViolations(path, target, shape)))
+				for k, shape := range rowShapes {
+					line := ""
+					if slowtest.IsSampled(harness.Seed(), n, i, j, k) {
+						line = fmt.Sprintf("%s, %s, %s, %s:%s", path.name, target.name, triggers, shape.name, c.rankViolations(path, target, shape))
+					}
+					lines = append(lines, line)
 				}
 			}
 		}
@@ -262,7 +268,7 @@ func requireRecordedErrorOrder(t *testing.T, lines []string) {
 	recorded := strings.Split(strings.TrimSpace(strings.TrimPrefix(strings.ReplaceAll(string(text), "\r\n", "\n"), errorOrderHeader)), "\n")
 	require.Len(t, lines, len(recorded), "%s is out of date", errorOrderPath)
 	for i, line := range lines {
-		if line != recorded[i] {
+		if line != "" && line != recorded[i] {
 			assert.Fail(t, "another error than PostgreSQL's", "%s\n%s expected", line, recorded[i])
 		}
 	}
@@ -271,12 +277,12 @@ func requireRecordedErrorOrder(t *testing.T, lines []string) {
 // Each write path reports the error that PostgreSQL reports, if a row has two, or two rows have one each.
 func TestErrorOrder(t *testing.T) {
 	t.Parallel()
-	requireRecordedErrorOrder(t, errorOrder(t, addressOfPhantomDB(t)))
+	requireRecordedErrorOrder(t, errorOrder(t, addressOfPhantomDB(t), 1))
 }
 
 func TestErrorOrderOfPostgreSQL(t *testing.T) {
 	slowtest.MarkLong(t)
-	lines := errorOrder(t, postgres.Need(t, "jit=off", "autovacuum=off", "fsync=off").Address())
+	lines := errorOrder(t, postgres.Need(t, "jit=off", "autovacuum=off", "fsync=off").Address(), 1)
 	if *rewritesErrorOrder {
 		require.NoError(t, os.WriteFile(errorOrderPath, []byte(errorOrderHeader+strings.Join(lines, "\n")+"\n"), 0o600))
 	}

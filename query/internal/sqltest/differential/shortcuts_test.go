@@ -50,7 +50,7 @@ func TestErrorOrderDoesNotDependOnShortcuts(t *testing.T) {
 				id.Set(setting)
 				t.Cleanup(func() { id.Set(shortcuts.Setting{}) })
 			}
-			requireRecordedErrorOrder(t, errorOrder(t, addressOfPhantomDB(t)))
+			requireRecordedErrorOrder(t, errorOrder(t, addressOfPhantomDB(t), len(rowShapes)))
 		})
 	}
 }
