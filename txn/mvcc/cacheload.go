@@ -16,7 +16,7 @@ import (
 
 const (
 	// neighbourKeys is how many further keys a load reads while the cache has room.
-	neighbourKeys = 256
+	neighbourKeys = 64
 	// maxLoadBytes ends a load of long rows early.
 	maxLoadBytes = 256 << 10
 )
@@ -101,9 +101,8 @@ func (l *cacheLoad) walk(start, end string, n int) (added int, _ error) {
 	it.SetBounds(r.key, upper)
 	r.reads.Keys++
 	for more := it.First(); more; more = it.NextPrefix() {
-		key := keyOf(it.Key())
-		l.end = key
 		if added == n || l.bytes > maxLoadBytes {
+			l.end = keyOf(it.Key())
 			return added, nil
 		}
 		added++
@@ -112,7 +111,7 @@ func (l *cacheLoad) walk(start, end string, n int) (added int, _ error) {
 		if err != nil {
 			return added, err
 		}
-		if r.table.resolveTimestamp(key, &v, id.Key{}) {
+		if key := borrowedKeyOf(it.Key()); r.table.resolveTimestamp(key, &v, id.Key{}) {
 			l.add(key, &v)
 		} else {
 			l.Add(key, rowcache.Unknown, 0, nil)

@@ -3,6 +3,7 @@ package mvcc
 import (
 	"encoding/binary"
 	"fmt"
+	"unsafe"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -74,6 +75,12 @@ func cutKey(b []byte) (t table, key string, suffix []byte, err error) {
 
 // keyOf returns the user key in a Pebble key.
 func keyOf(b []byte) string { return string(b[prefixBytes : suffixOffset(b)-1]) }
+
+// borrowedKeyOf is keyOf without a copy. The result is valid as long as b.
+func borrowedKeyOf(b []byte) string {
+	key := b[prefixBytes : suffixOffset(b)-1]
+	return unsafe.String(unsafe.SliceData(key), len(key))
+}
 
 // suffixOffset returns the length of a Pebble key without its suffix. The last byte of a key is the length of the suffix.
 func suffixOffset(b []byte) int {

@@ -113,13 +113,22 @@ func (l *Load) Commit(end string) {
 	}
 
 	// 3. Insert the keys into that gap, as if they were written now. An eviction may have taken a part of it.
-	for i := rest; i < n; i++ {
-		x := l.item(i)
-		if leaf := t.index.find(x.key, true); leaf != nil {
-			if at, found := leaf.search(x.key); found || leaf.isInGap(at) {
-				t.store(leaf, at, found, &x)
-			}
+	var last *leaf // has the previous key at position at; nil if that is unknown
+	for i, at := rest, 0; i < n; i++ {
+		x, into, found := l.item(i), last, false
+		if last != nil && at+1 < last.count && x.key < last.entry(at+1).key() {
+			at++
+		} else if into = t.index.find(x.key, true); into != nil {
+			at, found = into.search(x.key)
 		}
+		last = nil
+		if into == nil || (!found && !into.isInGap(at)) {
+			continue
+		}
+		if x.size() <= t.cache.maxEntryBytes() && into.hasRoom(x.size()) {
+			last = into
+		}
+		t.store(into, at, found, &x)
 	}
 }
 
