@@ -57,11 +57,12 @@ func (w *worker) postQuietly(in input) {
 // groups. Otherwise it wakes the worker. It returns the state after the pass.
 func (w *worker) passFor(r *replica, state driveState) driveState {
 	w.mu.Lock()
-	isIdle := !w.isTaken && len(w.inbox) > 0
+	isIdle := w.turn == nobodysTurn && len(w.inbox) > 0
 	isAlone := isIdle && len(w.inbox) == 1 && w.inbox[0].r == r && !w.hasLaterWork()
 	var in []input
 	if isAlone {
-		w.isTaken, in = true, w.swapInbox()
+		w.turn, in = proposersTurn, w.swapInbox()
+		w.passes++
 	}
 	w.mu.Unlock()
 	if !isAlone {
@@ -76,6 +77,17 @@ func (w *worker) passFor(r *replica, state driveState) driveState {
 	state, w.drive = w.drive, notDriven
 	w.endTurn()
 	return state
+}
+
+// endTurn leaves the remaining work to the worker's goroutine.
+func (w *worker) endTurn() {
+	w.mu.Lock()
+	hasWork := len(w.inbox) > 0 || w.hasLaterWork()
+	w.turn = nobodysTurn
+	w.mu.Unlock()
+	if hasWork {
+		w.signal()
+	}
 }
 
 // crashOnPanic ends the process, as a panic of the worker's goroutine does. A proposer might recover, and leave a batch half applied.

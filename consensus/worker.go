@@ -53,7 +53,7 @@ type worker struct {
 
 	mu       sync.Mutex
 	inbox    []input // guarded by mu
-	isTaken  bool    // guarded by mu; a goroutine has the turn, and looks at the inbox when it ends that
+	turn     turn    // guarded by mu; who has it looks at the inbox before giving it up
 	deferred []input // guarded by mu; for the next Run of a manual pool
 
 	// For the watchdogs of the hosts: serving is the host the worker works for, nil between passes,
@@ -74,6 +74,15 @@ type worker struct {
 	applyScratch    applyBatch
 }
 
+// A turn says which goroutine may run the passes of a worker.
+type turn uint8
+
+const (
+	nobodysTurn turn = iota
+	workersTurn
+	proposersTurn
+)
+
 // maxInboxMessages bounds the received messages that wait for a worker.
 const maxInboxMessages = 1 << 17
 
@@ -84,7 +93,7 @@ const maxSpareInputs = 1 << 14
 func (w *worker) post(in input) {
 	w.mu.Lock()
 	w.inbox = append(w.inbox, in)
-	first := len(w.inbox) == 1 && !w.isTaken
+	first := len(w.inbox) == 1 && w.turn == nobodysTurn
 	w.mu.Unlock()
 	if first {
 		w.signal()
@@ -120,7 +129,7 @@ func (w *worker) postMessage(in input) bool {
 	if n < maxInboxMessages {
 		w.inbox = append(w.inbox, in)
 	}
-	first := n == 0 && !w.isTaken
+	first := n == 0 && w.turn == nobodysTurn
 	w.mu.Unlock()
 	if first {
 		w.signal()
@@ -128,14 +137,23 @@ func (w *worker) postMessage(in input) bool {
 	return n < maxInboxMessages
 }
 
-// takeInbox returns the inputs of the inbox and leaves it empty.
-func (w *worker) takeInbox() []input {
+// takeInbox begins a pass. It returns the inputs of the inbox and leaves it empty. The worker's goroutine keeps the turn until a pass finds no
+// work: ok is false then, or if a proposer has the turn.
+func (w *worker) takeInbox() (in []input, ok bool) {
 	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.swapInbox()
+	if w.turn != proposersTurn {
+		ok = len(w.inbox)+len(w.dirty)+len(w.toFlush) > 0 || w.hasLaterWork()
+		w.turn = nobodysTurn
+		w.passes++
+	}
+	if ok {
+		w.turn, in = workersTurn, w.swapInbox()
+	}
+	w.mu.Unlock()
+	return in, ok
 }
 
-// swapInbox is takeInbox for a caller that holds mu.
+// swapInbox returns the inputs of the inbox and leaves it empty. The caller holds mu and has the turn.
 func (w *worker) swapInbox() (in []input) {
 	spare := w.spareInbox[:0]
 	if cap(spare) > maxSpareInputs {
@@ -154,38 +172,16 @@ func (w *worker) loop() {
 		case <-w.pool.quit:
 			return
 		}
-		if !w.takeTurn() {
-			continue
-		}
-		for {
-			for range w.pool.opts.Yields {
+		for did := 1; ; {
+			for i := 0; did > 0 && i < w.pool.opts.Yields; i++ {
 				runtime.Gosched()
 			}
-			if w.pass() == 0 {
+			in, ok := w.takeInbox()
+			if !ok {
 				break
 			}
+			did = w.passOver(in)
 		}
-		w.endTurn()
-	}
-}
-
-// takeTurn reports whether the caller may run passes. It must then call endTurn.
-func (w *worker) takeTurn() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	wasTaken := w.isTaken
-	w.isTaken = true
-	return !wasTaken
-}
-
-// endTurn leaves the remaining work to the worker's goroutine.
-func (w *worker) endTurn() {
-	w.mu.Lock()
-	hasWork := len(w.inbox) > 0 || w.hasLaterWork()
-	w.isTaken = false
-	w.mu.Unlock()
-	if hasWork {
-		w.signal()
 	}
 }
 
@@ -206,20 +202,21 @@ func (w *worker) beginStep(h *Host) {
 // pass handles all present inputs, then drains each replica they marked dirty, then sends one
 // message batch per destination and flushes each log once. It returns the amount of work, which is 0 if there was none except
 // deferred commit messages. With a manual pool a call may mark replicas dirty without an input.
-func (w *worker) pass() int { return w.passOver(w.takeInbox()) }
+func (w *worker) pass() int {
+	in, ok := w.takeInbox()
+	if !ok {
+		return 0
+	}
+	return w.passOver(in)
+}
 
 // passOver is pass for inputs that were taken from the inbox.
 func (w *worker) passOver(in []input) int {
-	w.passes++
 	for _, r := range w.nextPass {
 		r.markDirty()
 	}
 	clear(w.nextPass)
 	w.nextPass = w.nextPass[:0]
-	if len(in) == 0 && len(w.dirty) == 0 && len(w.toFlush) == 0 && len(w.commitDeferrers) == 0 {
-		w.spareInbox = in
-		return 0
-	}
 	for i := range in {
 		w.handle(&in[i])
 	}
