@@ -50,13 +50,22 @@ func (k Key) Append(b []byte) []byte {
 // DecodeKey decodes a key that Append has encoded, and returns the bytes after it.
 func DecodeKey(b []byte) (k Key, rest []byte, err error) {
 	rest = b
-	for _, v := range []*uint64{&k.Node, &k.Epoch, &k.Seq} {
-		x, n := binary.Uvarint(rest)
-		if n <= 0 {
-			return Key{}, nil, malformed(b)
+	if len(b) > 2 && b[0]|b[1] < 0x80 { // nodes and epochs are nearly always so small
+		k.Node, k.Epoch, rest = uint64(b[0]), uint64(b[1]), b[2:]
+	} else {
+		for _, v := range []*uint64{&k.Node, &k.Epoch} {
+			x, n := binary.Uvarint(rest)
+			if n <= 0 {
+				return Key{}, nil, malformed(b)
+			}
+			*v, rest = x, rest[n:]
 		}
-		*v, rest = x, rest[n:]
 	}
+	seq, n := binary.Uvarint(rest)
+	if n <= 0 {
+		return Key{}, nil, malformed(b)
+	}
+	k.Seq, rest = seq, rest[n:]
 	if len(rest) < hlc.Size {
 		return Key{}, nil, malformed(b)
 	}

@@ -161,21 +161,26 @@ func (l *leaf) insert(at int, x *item, gap bool) {
 	if (l.count+1)*slotBytes+x.size() > l.top {
 		l.compact()
 	}
-	shared := min(len(x.key), len(l.prefix))
 	if l.count == 0 {
 		l.prefixBytes = copy(l.prefix[:], x.key)
-	} else if shared = commonPrefix(unsafe.String(&l.prefix[0], l.prefixBytes), x.key); shared < l.prefixBytes {
+	} else if shared := commonPrefix(unsafe.String(&l.prefix[0], l.prefixBytes), x.key); shared < l.prefixBytes {
 		l.setPrefix(shared)
 	}
-	l.top -= x.size()
-	l.live += x.size()
-	x.writeTo(l.page[l.top:])
-	entry(l.page[l.top:]).setGap(gap)
 	l.count++
 	slots := l.slots()
 	copy(slots[at+1:], slots[at:])
-	slots[at] = headOf(x.key[shared:]) | slot(l.top)
+	slots[at] = l.addEntry(x, gap)
 	l.noteEnds()
+}
+
+// addEntry writes an entry whose key has the prefix into the free part of the page, and returns its slot.
+func (l *leaf) addEntry(x *item, gap bool) slot {
+	l.top -= x.size()
+	l.live += x.size()
+	e := entry(l.page[l.top:])
+	x.writeTo(e)
+	e.setGap(gap)
+	return headOf(x.key[l.prefixBytes:]) | slot(l.top)
 }
 
 // delete removes the entries [from, to).

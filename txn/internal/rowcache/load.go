@@ -1,6 +1,9 @@
 package rowcache
 
-import "slices"
+import (
+	"slices"
+	"sort"
+)
 
 // A Load adds an interval that a reader has found in the storage. It is for one goroutine, and must be committed.
 type Load struct {
@@ -113,23 +116,52 @@ func (l *Load) Commit(end string) {
 	}
 
 	// 3. Insert the keys into that gap, as if they were written now. An eviction may have taken a part of it.
-	var last *leaf // has the previous key at position at; nil if that is unknown
-	for i, at := rest, 0; i < n; i++ {
-		x, into, found := l.item(i), last, false
-		if last != nil && at+1 < last.count && x.key < last.entry(at+1).key() {
-			at++
-		} else if into = t.index.find(x.key, true); into != nil {
-			at, found = into.search(x.key)
+	for i := rest; i < n; {
+		x := l.item(i)
+		leaf, added := t.index.find(x.key, true), 0
+		if leaf != nil {
+			at, found := leaf.search(x.key)
+			if !found && leaf.isInGap(at) {
+				added = l.fillGap(leaf, at, i, n)
+			}
+			if added == 0 && (found || leaf.isInGap(at)) {
+				t.store(leaf, at, found, &x)
+			}
 		}
-		last = nil
-		if into == nil || (!found && !into.isInGap(at)) {
-			continue
-		}
-		if x.size() <= t.cache.maxEntryBytes() && into.hasRoom(x.size()) {
-			last = into
-		}
-		t.store(into, at, found, &x)
+		i += max(added, 1)
 	}
+}
+
+// fillGap inserts the first of the items [from, to) into the gap before a position, as many as belong there and fit without moving an entry. It
+// returns their number. They have the prefix of the leaf, since they lie between two of its keys.
+func (l *Load) fillGap(into *leaf, at, from, to int) (n int) {
+	if at == into.count {
+		return 0
+	}
+	room, next := into.top-into.count*slotBytes, into.entry(at).key()
+	if l.item(to-1).key >= next {
+		to = from + sort.Search(to-from, func(i int) bool { return l.item(from+i).key >= next })
+	}
+	start := 0
+	if from > 0 {
+		start = l.items[from-1].valueEnd
+	}
+	for end := start; from+n < to; n++ {
+		size := headerBytes + l.items[from+n].valueEnd - end
+		room -= slotBytes + size
+		if room < 0 || size > l.tree.cache.maxEntryBytes() {
+			break
+		}
+		end = l.items[from+n].valueEnd
+	}
+	into.count += n
+	slots := into.slots()
+	copy(slots[at+n:], slots[at:])
+	for i := range n {
+		x := l.item(from + i)
+		slots[at+i] = into.addEntry(&x, true)
+	}
+	return n
 }
 
 // put adds or replaces an entry. It returns false if the tree has no leaf for it.
