@@ -70,10 +70,10 @@ func (h *Host) ReadIndex(ctx context.Context, g GroupID) error {
 	}
 }
 
-// startRead starts the next round unless one is in progress.
-func (r *replica) startRead() {
+// startRead starts the next round unless one is in progress. It reports whether it has.
+func (r *replica) startRead() bool {
 	if r.reads.round != nil {
-		return
+		return false
 	}
 	r.mu.Lock()
 	round := r.nextRead
@@ -81,12 +81,13 @@ func (r *replica) startRead() {
 	r.readQueued = round != nil
 	r.mu.Unlock()
 	if round == nil {
-		return
+		return false
 	}
 	r.wake()
 	r.idleTicks = 0
 	r.reads.round, round.firstContext = round, r.reads.lastContext+1
 	r.sendReadIndex()
+	return true
 }
 
 // sendReadIndex gives the round to Raft with a new request context. A reused context could be

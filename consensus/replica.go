@@ -211,9 +211,10 @@ func (r *replica) drain() {
 	if r.stopped {
 		return
 	}
-	r.proposeBatches()
-	r.startRead()
-	r.handleReady()
+	r.proposeBatches() // handles what it makes ready
+	if r.startRead() {
+		r.handleReady()
+	}
 	r.broadcastCommit()
 }
 
