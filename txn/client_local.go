@@ -50,7 +50,10 @@ func isFinal(err error) bool {
 
 // requestGet reads a key from its leaseholder.
 func (t *Tx) requestGet(ctx context.Context, service, key string) (protocol.KeyRead, error) {
-	if service == protocol.ServiceGet && t.openCursor(ctx, key) {
+	if service != protocol.ServiceGet || (!t.hasCursorFor(key) && t.leaseholderOf(key) == nil) {
+		return t.routeGet(ctx, service, &protocol.GetRequest{ReadView: t.readView(), Key: key})
+	}
+	if t.openCursor(ctx, key) {
 		if read, ok := t.cursor.get(key); ok {
 			return read, nil
 		}
@@ -68,10 +71,15 @@ func (t *Tx) requestGetAt(ctx context.Context, service string, g protocol.GetReq
 			}
 		}
 	}
-	if g.At == t.at && t.isRemote(key) {
-		t.noteRemoteRead(key)
+	return t.routeGet(ctx, service, &g)
+}
+
+// routeGet is requestGetAt without a plain call.
+func (t *Tx) routeGet(ctx context.Context, service string, g *protocol.GetRequest) (protocol.KeyRead, error) {
+	if g.At == t.at && t.isRemote(g.Key) {
+		t.noteRemoteRead(g.Key)
 	}
-	b, err := t.c.callRead(ctx, service, protocol.Point(key), g.Append(make([]byte, 0, protocol.MaxReadView))) // it is in no lock's queue: see watchWaitingRead
+	b, err := t.c.callRead(ctx, service, protocol.Point(g.Key), g.Append(make([]byte, 0, protocol.MaxReadView))) // it is in no lock's queue: see watchWaitingRead
 	if err != nil {
 		return protocol.KeyRead{}, err
 	}

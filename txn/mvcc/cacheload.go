@@ -16,7 +16,7 @@ import (
 
 const (
 	// neighbourKeys is how many further keys a load reads while the cache has room.
-	neighbourKeys = 64
+	neighbourKeys = 256
 	// maxLoadBytes ends a load of long rows early.
 	maxLoadBytes = 256 << 10
 )
