@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -58,6 +59,13 @@ func (w *world) unsuitableShardCount() error {
 		stored += bytes
 		if s.Pinned || w.bootShards[s.Span.Start] {
 			kept++
+		}
+		if err == nil && s.Span.Contains(sagaHome) {
+			var sagaBytes int64
+			sagaBytes, _, err = list[0].storedBytes(meta.Span{Start: sagaHome, End: min(sagaHome+"\xff", cmp.Or(s.Span.End, "\xff"))})
+			if sagaBytes > 0 {
+				kept += 2 // orchestrators go on renewing and reading their leases there, and only cold shards merge
+			}
 		}
 		return err
 	})
