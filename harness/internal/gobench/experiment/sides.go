@@ -206,13 +206,18 @@ func (m *Experiment) analyzeChange() {
 	m.diff.names = slices.Compact(sorting.Copy(m.diff.names))
 	m.diff.Change = change.Analyze(trees[0], trees[1], m.diff.names)
 	for _, b := range m.Sides[1].Binaries {
+		var inputs []string
 		for _, site := range m.diff.Sites {
+			if site.IsCaller || b.Sources[site.File] == "" {
+				continue
+			}
 			for _, origin := range site.Origins {
-				if b.Sources[site.File] != "" && !site.IsCaller && slices.Contains(m.diff.names, origin) {
-					b.AddInput(origin)
+				if _, hasChanged := slices.BinarySearch(m.diff.names, origin); hasChanged {
+					inputs = append(inputs, origin)
 				}
 			}
 		}
+		b.AddInputs(inputs)
 	}
 }
 

@@ -146,10 +146,15 @@ func (s *Side) hashPackages(ctx context.Context, c *cli.Console, lister *Side) e
 	return nil
 }
 
-// AddInput adds a changed file that the binary may read when it runs to its sources.
-func (b *Binary) AddInput(name string) {
-	if b.Sources[name] == "" {
-		b.Sources[name], _ = hashFile(filepath.Join(b.side.topSide().Dir, name)) // a removed file has no checksum, but its name counts
+// AddInputs adds changed files that the binary may read when it runs to its sources. Names may repeat.
+func (b *Binary) AddInputs(names []string) {
+	had := len(b.Sources)
+	for _, name := range names {
+		if _, isKnown := b.Sources[name]; !isKnown {
+			b.Sources[name], _ = hashFile(filepath.Join(b.side.topSide().Dir, name)) // a removed file has no checksum, but its name counts
+		}
+	}
+	if len(b.Sources) > had {
 		b.hashSources()
 	}
 }
