@@ -53,7 +53,7 @@ type worker struct {
 
 	mu       sync.Mutex
 	inbox    []input // guarded by mu
-	turn     turn    // guarded by mu; who has it looks at the inbox before giving it up
+	turn     turn    // guarded by mu; the worker or proposer checks the inbox before it ends its turn
 	deferred []input // guarded by mu; for the next Run of a manual pool
 
 	// For the watchdogs of the hosts: serving is the host the worker works for, nil between passes,

@@ -34,7 +34,7 @@ func (t *cpuTurn) isOver(now time.Time) bool {
 
 func (t *cpuTurn) noteEnd(now time.Time) { t.lastEnded = wrappedMicros(now) }
 
-// yieldIfOver is for a session without an open transaction, for whose locks nobody waits.
+// yieldIfOver must be called between transactions: a session that yielded with row locks would delay their waiters.
 func (t *cpuTurn) yieldIfOver(now time.Time) {
 	if t.isOver(now) {
 		runtime.Gosched()

@@ -289,7 +289,7 @@ func optimizerInput(joins plan.JoinOptions, statistics *catalog.AllStatistics, a
 	return joins, known
 }
 
-// compileRowPlan lets a query that reads few rows by key run one row at a time. That pays if it runs more than once.
+// compileRowPlan lets a query that reads few rows run one row at a time. That pays if it runs more than once.
 func (q *plannedQuery) compileRowPlan() {
 	switch p := exec.CompileSmallQuery(q.Query, q.estimates()); {
 	case !shortcut.RowPlan.Take(p != nil):

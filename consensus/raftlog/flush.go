@@ -11,8 +11,8 @@ const keepBufferBytes = 4 << 20
 // Flush writes the buffer, syncs it if a Completion waits, and calls the Completions in order on
 // this goroutine. With Inline the caller must call it; otherwise it runs ahead of the flusher.
 // Concurrent calls are safe: each waits for the running flush and then writes the rest. It returns
-// the error that stopped the Disk, if any. Completions must not call it. With Inline it also
-// collects garbage when that is due.
+// the error that stopped the Disk, if any. Completions must not call it. When garbage collection is
+// due, it collects with Inline, and otherwise signals prepareWake.
 func (d *Disk) Flush() error {
 	d.flush(false)
 	switch {

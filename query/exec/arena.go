@@ -22,8 +22,8 @@ func (a *arena) add(s []byte, chunkBytes int) string {
 	return borrowText(own)
 }
 
-// borrowText returns bytes that nobody changes as a string.
+// borrowText returns b as a string, without a copy. b must not be modified afterwards.
 func borrowText(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// borrowBytes returns a string for a reader of bytes.
+// borrowBytes returns s as bytes, without a copy. The caller must not modify them.
 func borrowBytes(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
