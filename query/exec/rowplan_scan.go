@@ -189,11 +189,12 @@ func (c *rowCompiler) read(s *plan.Scan, ranges *plan.KeyRanges, index *catalog.
 		if f.bounds, ok = c.assignments(ranges.Values); !ok {
 			return nil
 		}
-		f.ranges = newKeyRanges(t, ranges)
+		keyed := t
 		if index != nil {
-			f.ranges = newKeyRanges(t.EntriesOf(index), ranges)
+			keyed = t.EntriesOf(index)
 		}
-		f.ranges.first.start, f.ranges.first.end = f.ranges.table.Span(0)
+		f.ranges = newKeyRanges(keyed, ranges)
+		f.ranges.first.start, f.ranges.first.end = keyed.Span(0)
 		f.run, f.state, c.plan.isBounded = f.readRanges, c.addState(), false
 	}
 	if c.effects > 0 { // a read can end with ErrNeedsProgram
