@@ -181,18 +181,28 @@ func (c *testCluster) runStep(client *query.Session, st step) answer {
 		c.ask(client, st.sql) // an idle shard closes timestamps on demand
 		time.Sleep(10 * testnodes.Latency)
 		if st.way == staleAndSlow && c.place == spread {
-			c.delayRequests(30 * testnodes.Latency)
-			defer c.delayRequests(testnodes.Latency)
+			return c.askWithSlowLink(client, st.sql)
 		}
 	}
 	return c.ask(client, st.sql)
 }
 
-// delayRequests sets the delay of the links from the client's node.
-func (c *testCluster) delayRequests(d time.Duration) {
+// askWithSlowLink runs a query once for each link from the client's node, which is then the only slow one. The answers must agree.
+func (c *testCluster) askWithSlowLink(client *query.Session, sql string) (first answer) {
 	for to := 1; to < c.place.nodes; to++ {
-		c.Network().SetLink(transport.NodeID(c.place.nodes), transport.NodeID(to), transport.Link{Delay: d})
+		setDelay := func(d time.Duration) {
+			c.Network().SetLink(transport.NodeID(c.place.nodes), transport.NodeID(to), transport.Link{Delay: d})
+		}
+		setDelay(30 * testnodes.Latency)
+		a := c.ask(client, sql)
+		setDelay(testnodes.Latency)
+		if to == 1 {
+			first = a
+		} else if !a.equals(first) {
+			return answer{err: fmt.Errorf("with a slow link to node %d: %s, and to node 1: %s", to, a.beside(first), first.beside(a))}
+		}
 	}
+	return first
 }
 
 // racers is the number of sessions in a race.

@@ -22,7 +22,7 @@ const (
 	atOnce        way = "in several sessions at once"
 	byOther       way = "in another session"
 	stale         way = "as a follower read"
-	staleAndSlow  way = "as a follower read, with slow links"
+	staleAndSlow  way = "as a follower read, with a slow link"
 	afterTransfer way = "after the leases have moved away and back"
 )
 
@@ -83,6 +83,7 @@ func newSession(seed uint64) session {
 	}
 	g.add(plainly, finalQueries...)
 	g.useFeature(features[seed%uint64(len(features))], 40)
+	g.lockRanges()
 	return session{g.steps[:setup], g.steps[setup:]}
 }
 
@@ -170,6 +171,16 @@ func (g *generator) refill() {
 		n := first + g.IntN(usualRows)
 		g.add(plainly, insert(n, n), scan)
 	}
+}
+
+// lockRanges changes ranges of an integer key: a short one, one of any size, and one with more keys than a request locks.
+func (g *generator) lockRanges() {
+	g.add(plainly, "begin isolation level read committed")
+	first := g.usedKey()
+	for _, width := range []int{1, g.size(), groupWidth} {
+		g.add(plainly, fmt.Sprintf("update flat set v = v + 1 where n between %d and %d returning n, v", first, first+width))
+	}
+	g.add(plainly, "commit")
 }
 
 func (g *generator) load() {
