@@ -3,6 +3,8 @@ package raftlog
 import (
 	"fmt"
 	"time"
+
+	"github.com/phantomdb/phantomdb/consensus/internal/linger"
 )
 
 // keepBufferBytes bounds the memory that a buffer keeps between flushes.
@@ -32,9 +34,13 @@ func (d *Disk) Flush() error {
 
 // flushLoop flushes whenever it is woken, until stopFlusher is closed.
 func (d *Disk) flushLoop() {
+	var lingering linger.Policy
 	for {
 		select {
 		case <-d.flushWake:
+			if !d.opts.Unprepared { // a sync in memory is not worth sharing
+				lingering.Wait(func() int { return int(d.buffered.Load()) })
+			}
 			_ = d.Flush() // the Completions get the error
 		case <-d.stopFlusher:
 			return // Close does the last flush

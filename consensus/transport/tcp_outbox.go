@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"github.com/phantomdb/phantomdb/consensus/internal/linger"
 )
 
 const (
@@ -118,6 +120,13 @@ func (o *outbox) fitsInFrame(s messageSize) bool {
 	return frameBytes(1, s)-prefixBytes <= o.t.opts.MaxFrameBytes && s.withinLimits()
 }
 
+// length returns the number of queued messages.
+func (o *outbox) length() int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.queue)
+}
+
 // takeQueue returns the queued messages and leaves the queue empty.
 func (o *outbox) takeQueue() []queuedMessage {
 	o.mu.Lock()
@@ -140,6 +149,7 @@ func (o *outbox) recycleQueue(items []queuedMessage) {
 // something to send, and closes the connection after an error.
 func (o *outbox) run() {
 	defer o.closeConn()
+	var lingering linger.Policy
 	for {
 		select {
 		case <-o.wake:
@@ -148,6 +158,9 @@ func (o *outbox) run() {
 			continue
 		case <-o.t.ctx.Done():
 			return
+		}
+		if o.purpose == purposeData { // heartbeats and votes do not wait
+			lingering.Wait(o.length)
 		}
 		for range senderYields {
 			runtime.Gosched()

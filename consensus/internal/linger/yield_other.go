@@ -1,0 +1,6 @@
+//go:build !linux
+
+package linger
+
+// yieldThread does nothing: its effect is only measured on Linux.
+func yieldThread() {}

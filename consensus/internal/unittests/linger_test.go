@@ -1,0 +1,41 @@
+package unittests_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/consensus/internal/linger"
+)
+
+// yields returns for how many of 1,000 batches a policy yields, if its nth yield takes some time and adds grow(n) to the batch.
+func yields(p *linger.Policy, takes time.Duration, grow func(n int) int) (n int) {
+	for range 1000 {
+		isFirst := true
+		p.Wait(func() int {
+			if !isFirst {
+				time.Sleep(takes) // the yield ends with this call
+				return grow(n)
+			}
+			isFirst = false
+			n++
+			return 0
+		})
+	}
+	return n
+}
+
+func TestPolicyLingersWhileBatchesGrow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		oneIn := func(k int) func(int) int { return func(n int) int { return max(0, 1-n%k) } }
+		var p linger.Policy
+		require.Less(t, yields(&p, 0, func(int) int { return 0 }), 40, "idle")
+		require.Greater(t, yields(&p, 0, oneIn(1)), 950, "busy")
+		require.Equal(t, 1000, yields(&p, 0, oneIn(3)), "some batches grow")
+		require.Less(t, yields(&p, 0, oneIn(20)), 100, "few batches grow")
+		require.Greater(t, yields(&p, time.Millisecond, oneIn(1)), 950, "busy again")
+		require.Less(t, yields(&p, 10*time.Millisecond, oneIn(1)), 40, "another program keeps the CPU")
+	})
+}
