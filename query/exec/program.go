@@ -3,7 +3,6 @@ package exec
 import (
 	"context"
 	"slices"
-	"sync"
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/function"
@@ -16,12 +15,12 @@ import (
 
 // A Program is a compiled plan. It is safe for concurrent use.
 type Program struct {
-	root     operator
-	results  []int        // indexes of the result columns in the rows of root
-	kinds    []value.Kind // of the result columns
-	rels     []plan.Rel   // in the order of their compilation, which is that of Report
-	sizes    sizes
-	idleRuns sync.Pool // *run, to use their buffers again
+	root    operator
+	results []int        // indexes of the result columns in the rows of root
+	kinds   []value.Kind // of the result columns
+	rels    []plan.Rel   // in the order of their compilation, which is that of Report
+	sizes   sizes
+	idle    idleRuns[run]
 }
 
 // sizes counts the buffers that a run needs.
@@ -163,7 +162,7 @@ func reuse[T any](r *run, at int) *T {
 
 // newRun returns a run with the buffers of an earlier one, if there is any.
 func (p *Program) newRun() *run {
-	if r, ok := p.idleRuns.Get().(*run); ok {
+	if r := p.idle.take(); r != nil {
 		return r
 	}
 	n := &p.sizes
@@ -215,7 +214,7 @@ func (p *Program) recycle(r *run) {
 		r.spares[i].inUse = false
 	}
 	*r = run{reusedBuffers: r.reusedBuffers}
-	p.idleRuns.Put(r)
+	p.idle.put(r)
 }
 
 // A nestedRun runs a program as part of another run.

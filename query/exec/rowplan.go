@@ -3,7 +3,6 @@ package exec
 import (
 	"context"
 	"errors"
-	"sync"
 	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
@@ -20,7 +19,7 @@ type RowPlan struct {
 	rowShape
 	// pause is how many runs give up at once, after one has wasted its time.
 	pause atomic.Int32
-	idle  sync.Pool // of *rowRun
+	idle  idleRuns[rowRun]
 }
 
 // A rowShape is what a run of compiled operators needs.
@@ -157,8 +156,8 @@ func (p *RowPlan) Run(ctx context.Context, in *Input, source RowSource) ([][]val
 			return nil, ErrNeedsProgram
 		}
 	}
-	r, ok := p.idle.Get().(*rowRun)
-	if !ok {
+	r := p.idle.take()
+	if r == nil {
 		r = &rowRun{slots: make([]value.Value, p.slots), states: make([]rowState, p.states)}
 		r.input, r.meter, r.ownInput.Bucket, r.keepFunc = &r.ownInput, &r.built, -1, r.keep
 	}
@@ -241,6 +240,6 @@ func (p *RowPlan) recycle(r *rowRun) {
 	r.ownInput.Params, r.ownInput.Calls, r.ownInput.Variables = nil, nil, nil
 	r.ctx, r.poller, r.source, r.ranges, r.built = nil, interrupt.Poller{}, nil, nil, buildMeter{}
 	if !r.wide {
-		p.idle.Put(r)
+		p.idle.put(r)
 	}
 }
