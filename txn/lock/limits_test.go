@@ -3,6 +3,7 @@ package lock
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -119,4 +120,18 @@ func TestMemory(t *testing.T) {
 		require.NoError(t, table.Acquire(t.Context(), txn(1), "k", Exclusive))
 		table.ReleaseAll(txn(1))
 	}))
+}
+
+func TestTableShrinksAfterManyLocks(t *testing.T) {
+	table, err := New(Options{})
+	require.NoError(t, err)
+	large, small, other := id.Key{Start: 1, Node: 1}, id.Key{Start: 2, Node: 1}, id.Key{Start: 3, Node: 1}
+	require.True(t, table.AcquireFree(small, []string{"kept"}, Exclusive))
+	for i := range 20 * maxSpares {
+		require.True(t, table.AcquireFree(large, []string{strconv.Itoa(i)}, Exclusive))
+	}
+	table.ReleaseAll(large)
+	require.Less(t, table.mostKeys, maxSpares)
+	require.False(t, table.AcquireFree(other, []string{"kept"}, Exclusive))
+	require.True(t, table.AcquireFree(other, []string{"0"}, Exclusive))
 }

@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -244,6 +245,7 @@ func (t *Table) ensureQueue(key string) *queue {
 	}
 	q.key = key
 	t.keys[key] = q
+	t.mostKeys = max(t.mostKeys, len(t.keys))
 	return q
 }
 
@@ -253,10 +255,22 @@ func (t *Table) forgetUnusedQueue(q *queue) {
 		return
 	}
 	delete(t.keys, q.key)
+	t.shrinkKeys()
 	*q = queue{holds: q.holds}
 	if len(t.freeQueues) < maxSpares && cap(q.holds) <= largeList {
 		t.freeQueues = append(t.freeQueues, q)
 	}
+}
+
+// shrinkKeys replaces the map of keys if it was once far larger. Go's maps keep their size, so after one large transaction each lookup
+// would miss the CPU's cache.
+func (t *Table) shrinkKeys() {
+	if t.mostKeys < maxSpares || len(t.keys) > t.mostKeys/16 {
+		return
+	}
+	keys := make(map[string]*queue, len(t.keys))
+	maps.Copy(keys, t.keys) // Clone would keep the size
+	t.keys, t.mostKeys = keys, len(keys)
 }
 
 // ensureOwner returns the owner of a transaction, and creates it if there is none.

@@ -50,14 +50,15 @@ type Table struct {
 	opts   Options
 	policy conflictPolicy
 
-	mu      sync.Mutex
-	closed  error             // guarded by mu; the argument of Close
-	final   []Lock            // guarded by mu; see Bequeath
-	keys    map[string]*queue // guarded by mu; those with locks or requests
-	owners  map[id.Key]*owner // guarded by mu; those with locks or requests
-	aborted abortReasons      // guarded by mu
-	stats   Stats             // guarded by mu
-	search  uint64            // guarded by mu; number of the latest search in the waits-for graph
+	mu       sync.Mutex
+	closed   error             // guarded by mu; the argument of Close
+	final    []Lock            // guarded by mu; see Bequeath
+	keys     map[string]*queue // guarded by mu; those with locks or requests
+	owners   map[id.Key]*owner // guarded by mu; those with locks or requests
+	aborted  abortReasons      // guarded by mu
+	stats    Stats             // guarded by mu
+	search   uint64            // guarded by mu; number of the latest search in the waits-for graph
+	mostKeys int               // guarded by mu; since keys was made
 	// Owners whose waiters must be reviewed before mu is released, and functions to call after that. Guarded by mu.
 	toReview    []id.Key
 	afterUnlock []func()

@@ -68,8 +68,8 @@ func (l *cacheLoad) add(key string, v *Version) {
 // newest is Store.Newest for the first key of the load. It also adds what follows that key, as far as that pays.
 func (l *cacheLoad) newest(key string, buf []byte) (v Version, ok bool, err error) {
 	s := l.r.s
-	if s.gaps.wasAbsent.Load() && s.e.rows != nil && s.gaps.pays() {
-		if _, err := l.walk(key, searchLimit(key), 0); err != nil || l.end != key {
+	if common, wasAbsent := s.gaps.compareWithLast(key); wasAbsent && s.e.rows != nil && s.gaps.pays() {
+		if _, err := l.walk(key, searchLimit(key, common), 0); err != nil || l.end != key {
 			return v, err == nil, err
 		}
 		l.end = ""
@@ -79,7 +79,7 @@ func (l *cacheLoad) newest(key string, buf []byte) (v Version, ok bool, err erro
 	}
 	v.Value = append(buf[:0], v.Value...)
 	l.add(key, &v)
-	s.gaps.wasAbsent.Store(v.TS == 0)
+	s.gaps.noteMiss(key, v.TS == 0)
 	if v.Exists() && s.e.rows.HasRoom() {
 		_, err = l.walk(key+"\x00", "", shortcut.RowCache.Limit(neighbourKeys))
 	}
@@ -136,8 +136,8 @@ func (s *Store) loadRange(ctx context.Context, start, end string, n int) error {
 		if l.end == "" && l.Last() < end {
 			l.end = end
 		}
-	case added == 0 && searchLimit(start) > end && s.gaps.pays():
-		_, err = l.walk(end, searchLimit(start), 0)
+	case added == 0 && searchLimit(start, 0) > end && s.gaps.pays():
+		_, err = l.walk(end, searchLimit(start, 0), 0)
 	}
 	return errors.Join(err, l.commit(err))
 }
@@ -171,7 +171,27 @@ const (
 // A gapDebt decides whether a miss searches for the end of its gap. Races only blur the count.
 type gapDebt struct {
 	atomic.Int32
-	wasAbsent atomic.Bool // the last miss of a key has found none
+
+	mu     sync.Mutex
+	absent []byte // guarded by mu; the start of the last miss's key, if that has found none
+}
+
+func (d *gapDebt) noteMiss(key string, isAbsent bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.absent = d.absent[:0]; isAbsent {
+		d.absent = append(d.absent, key[:min(len(key), 128)]...)
+	}
+}
+
+// compareWithLast reports whether the last miss of a key has found none, and then how many of its first bytes this key has too.
+func (d *gapDebt) compareWithLast(key string) (common int, wasAbsent bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for common < min(len(key), len(d.absent)) && key[common] == d.absent[common] {
+		common++
+	}
+	return common, len(d.absent) > 0
 }
 
 func (d *gapDebt) pays() bool {
@@ -189,10 +209,18 @@ func (d *gapDebt) repay(n int32) {
 	}
 }
 
+// groupBytes is how many first bytes keys share if they belong together, like those of one index of SQL. It only affects the cost.
+const groupBytes = 13
+
 // searchLimit returns the end of the keys that differ from a key only in its last three bytes, or "". Without a limit, a search would
-// pass the tombstones of all deleted tables after it.
-func searchLimit(key string) string {
-	prefix := []byte(key[:max(0, len(key)-3)])
+// pass the tombstones of all deleted tables after it. What grows is not always the last column, so within a group the keys may also differ
+// from the byte before that in which the last absent key has.
+func searchLimit(key string, common int) string {
+	fixed := max(0, len(key)-3)
+	if common >= groupBytes {
+		fixed = min(fixed, max(common-1, groupBytes))
+	}
+	prefix := []byte(key[:fixed])
 	for i := len(prefix) - 1; i >= 0; i-- {
 		if prefix[i]++; prefix[i] != 0 {
 			return string(prefix[:i+1])

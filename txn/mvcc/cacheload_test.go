@@ -38,6 +38,7 @@ func TestAscendingInsertsNeedNoSearch(t *testing.T) {
 		return stats.TotalReads().Keys - before
 	}
 	require.Less(t, searches(func(i int) string { return fmt.Sprintf("%02d/%03x", i%16, i) }), int64(inserts/10))
+	require.Less(t, searches(func(i int) string { return fmt.Sprintf("events by id/%03x/noon", i) }), int64(inserts/10), "the last column does not grow")
 	rng := rand.New(rand.NewPCG(1, 2))
 	require.LessOrEqual(t, searches(func(int) string { return fmt.Sprint(rng.Uint64()) }), int64(inserts))
 }

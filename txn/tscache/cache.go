@@ -70,8 +70,11 @@ func (c *Cache) ReadSpan(start, end string, ts hlc.Timestamp, by id.Key) {
 
 // Max returns an upper bound of the timestamps at which transactions other than except have read the key.
 // With the zero id.Key the bound covers all transactions.
-func (c *Cache) Max(key string, except id.Key) hlc.Timestamp {
-	ts := max(c.points.maxExcept(key, except), c.spans.maxExcept(key, except))
+func (c *Cache) Max(key string, except id.Key) hlc.Timestamp { return c.maxFrom(key, except, 0) }
+
+// maxFrom is Max if that is at or above from. Otherwise it returns an upper bound below from, which is cheaper.
+func (c *Cache) maxFrom(key string, except id.Key, from hlc.Timestamp) hlc.Timestamp {
+	ts := max(c.points.maxExcept(key, except, from), c.spans.maxExcept(key, except, from))
 	// Read the low-water mark last: it covers records that were evicted before the lookups above.
 	return max(ts, c.Low())
 }
@@ -104,8 +107,11 @@ func (c *Cache) Raise(low hlc.Timestamp) {
 }
 
 // raiseLow raises the low-water mark without evicting records.
-func (c *Cache) raiseLow(low hlc.Timestamp) {
-	for old := c.low.Load(); old < uint64(low) && !c.low.CompareAndSwap(old, uint64(low)); {
-		old = c.low.Load()
+func (c *Cache) raiseLow(low hlc.Timestamp) { raise(&c.low, low) }
+
+// raise makes a bound at least ts.
+func raise(bound *atomic.Uint64, ts hlc.Timestamp) {
+	for old := bound.Load(); old < uint64(ts) && !bound.CompareAndSwap(old, uint64(ts)); {
+		old = bound.Load()
 	}
 }

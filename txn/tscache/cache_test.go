@@ -243,8 +243,8 @@ func TestDroppedPages(t *testing.T) {
 func (c *Cache) pages() (n int) {
 	for i := range c.points.dirs {
 		if dir := atomicptr.Load(&c.points.dirs[i]); dir != nil {
-			for j := range dir {
-				if atomicptr.Load(&dir[j]) != nil {
+			for j := range dir.pages {
+				if atomicptr.Load(&dir.pages[j]) != nil {
 					n++
 				}
 			}

@@ -25,7 +25,8 @@
 //	spans       disjoint intervals with a record each, at most Options.MaxSpans
 //
 // Records of points are allocated in pages of 4: 1 KiB for an idle shard, 3.5 MiB if all records are
-// in use. If there are too many intervals, the quarter that was read longest ago is evicted.
+// in use. Each 32 records share an upper bound, which answers a [Window] without them if it is old enough.
+// If there are too many intervals, the quarter that was read longest ago is evicted.
 //
 // # Invariants
 //

@@ -96,11 +96,13 @@ func compare(t *testing.T, c *Cache, reads []modelRead, keys []string, low hlc.T
 			got := c.Max(key, txn(except))
 			require.GreaterOrEqual(t, got, truth, "%q but for %d", key, except)
 			for from := hlc.Timestamp(0); from < 32; from += 5 {
-				window := c.Window(minWindowKeys, from, txn(except))
-				if bound := window.Max(key); got >= from {
-					require.Equal(t, got, bound, "%q but for %d from %d", key, except, from)
-				} else {
-					require.True(t, got <= bound && bound < from, "%q but for %d from %d: %d for %d", key, except, from, bound, got)
+				for _, lookups := range []int{1, minWindowKeys} {
+					window := c.Window(lookups, from, txn(except))
+					if bound := window.Max(key); got >= from {
+						require.Equal(t, got, bound, "%q but for %d from %d", key, except, from)
+					} else {
+						require.True(t, got <= bound && bound < from, "%q but for %d from %d: %d for %d", key, except, from, bound, got)
+					}
 				}
 			}
 			if exact && truth == anybody {

@@ -3,6 +3,7 @@ package tscache
 import (
 	"hash/maphash"
 	"sync"
+	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -15,6 +16,7 @@ const (
 	dirBits    = 7
 	pageBits   = 7
 	recordBits = 2
+	groupBits  = 4 // the lowest of pageBits
 )
 
 // points has records of reads of single keys, by the hash of the key.
@@ -23,7 +25,11 @@ type points struct {
 	dirs [1 << dirBits]atomicptr.Pointer[directory]
 }
 
-type directory [1 << pageBits]atomicptr.Pointer[page]
+type directory struct {
+	// latest bounds the reads in groups of pages. Most writers only ask for recent reads, and these bounds stay in the CPU's cache.
+	latest [1 << groupBits]atomic.Uint64
+	pages  [1 << pageBits]atomicptr.Pointer[page]
+}
 
 type page struct {
 	mu      sync.Mutex
@@ -37,8 +43,10 @@ func (p *points) init() { p.seed = maphash.MakeSeed() }
 // add records a read of a key.
 func (p *points) add(key string, ts hlc.Timestamp, by id.Key) {
 	hash := maphash.String(p.seed, key)
+	dir := loadOrCreate(&p.dirs[dirOf(hash)])
+	raise(&dir.latest[groupOf(hash)], ts)
 	for {
-		pg := loadOrCreate(&loadOrCreate(&p.dirs[dirOf(hash)])[pageOf(hash)])
+		pg := loadOrCreate(&dir.pages[pageOf(hash)])
 		if pg.add(recordOf(hash), record{ts: ts, by: by}) {
 			return
 		}
@@ -56,14 +64,17 @@ func (pg *page) add(i uint64, r record) bool {
 	return true
 }
 
-// maxExcept returns the highest timestamp at which other transactions have read a key.
-func (p *points) maxExcept(key string, except id.Key) hlc.Timestamp {
+// maxExcept returns the highest timestamp at which other transactions have read a key, or an upper bound of it below from.
+func (p *points) maxExcept(key string, except id.Key, from hlc.Timestamp) hlc.Timestamp {
 	hash := maphash.String(p.seed, key)
 	dir := atomicptr.Load(&p.dirs[dirOf(hash)])
 	if dir == nil {
 		return 0
 	}
-	pg := atomicptr.Load(&dir[pageOf(hash)])
+	if latest := hlc.Timestamp(dir.latest[groupOf(hash)].Load()); latest < from {
+		return latest
+	}
+	pg := atomicptr.Load(&dir.pages[pageOf(hash)])
 	if pg == nil {
 		return 0
 	}
@@ -79,9 +90,9 @@ func (p *points) evict(low hlc.Timestamp) {
 		if dir == nil {
 			continue
 		}
-		for j := range dir {
-			if pg := atomicptr.Load(&dir[j]); pg != nil {
-				pg.evict(low, &dir[j])
+		for j := range dir.pages {
+			if pg := atomicptr.Load(&dir.pages[j]); pg != nil {
+				pg.evict(low, &dir.pages[j])
 			}
 		}
 	}
@@ -105,6 +116,7 @@ func (pg *page) evict(low hlc.Timestamp, slot *atomicptr.Pointer[page]) {
 
 func dirOf(hash uint64) uint64    { return hash % (1 << dirBits) }
 func pageOf(hash uint64) uint64   { return hash >> dirBits % (1 << pageBits) }
+func groupOf(hash uint64) uint64  { return hash >> dirBits % (1 << groupBits) }
 func recordOf(hash uint64) uint64 { return hash >> (dirBits + pageBits) % (1 << recordBits) }
 
 // loadOrCreate returns the value that a pointer points to. If the pointer is nil, it sets it to a new zero

@@ -3,6 +3,7 @@ package tscache
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/tidwall/btree"
 
@@ -12,7 +13,8 @@ import (
 
 // spans has records of reads of key ranges, as disjoint intervals.
 type spans struct {
-	max int
+	max    int
+	latest atomic.Uint64 // no interval has a higher timestamp
 
 	mu          sync.RWMutex
 	tree        any        // guarded by mu; see treeOf
@@ -35,8 +37,12 @@ type interval struct {
 // beforeEnd reports whether a key is before the end of an interval.
 func beforeEnd(key, end string) bool { return end == "" || key < end }
 
-// maxExcept returns the highest timestamp of a range read that covers key, ignoring the transaction except.
-func (s *spans) maxExcept(key string, except id.Key) (ts hlc.Timestamp) {
+// maxExcept returns the highest timestamp of a range read that covers key, ignoring the transaction except. It may return an upper bound
+// below from instead.
+func (s *spans) maxExcept(key string, except id.Key, from hlc.Timestamp) (ts hlc.Timestamp) {
+	if latest := hlc.Timestamp(s.latest.Load()); latest < from {
+		return latest
+	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	treeOf(s).Descend(key, func(_ string, iv interval) bool {
@@ -55,6 +61,7 @@ func (s *spans) maxExcept(key string, except id.Key) (ts hlc.Timestamp) {
 // other transactions for all its keys, which is too high for some. That can push only writes of the reader
 // itself, and only up to the timestamp of its own read, below which it does not write anyway.
 func (s *spans) add(start, end string, r record) {
+	raise(&s.latest, r.ts)
 	s.findOverlapping(start, end)
 	if s.isTiled(start, end) { // usual for scans of a whole table
 		for _, iv := range s.overlapping {

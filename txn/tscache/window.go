@@ -13,20 +13,20 @@ const intervalsPerLookup = 8
 // minWindowKeys is the number of lookups from which a Window can be faster than Max.
 const minWindowKeys = 64
 
-// A Window answers Max for many keys, if only the reads from some timestamp on matter. Those are few, so it copies them once instead of
+// A Window answers Max if only the reads from some timestamp on matter. Those are few, so for many keys it copies them once instead of
 // searching all intervals for each key. It may miss reads that are recorded after it was made. The zero Window is not usable.
 type Window struct {
 	cache  *Cache
 	except id.Key
+	from   hlc.Timestamp
 	copied bool
-	below  hlc.Timestamp // bounds the reads that it leaves out
-	spans  []interval    // in order
-	points bool          // single keys may have been read above below
+	spans  []interval // in order
+	points bool       // single keys may have been read at or above from
 }
 
 // Window returns a Window for that many lookups of the reads of other transactions than except, at or above from.
 func (c *Cache) Window(lookups int, from hlc.Timestamp, except id.Key) Window {
-	w := Window{cache: c, except: except}
+	w := Window{cache: c, except: except, from: from}
 	if lookups < minWindowKeys || from == 0 {
 		return w
 	}
@@ -35,7 +35,7 @@ func (c *Cache) Window(lookups int, from hlc.Timestamp, except id.Key) Window {
 	if treeOf(&c.spans).Len() > intervalsPerLookup*lookups {
 		return w
 	}
-	w.copied, w.below, w.points = true, from.Prev(), c.Top() >= from
+	w.copied, w.points = true, c.Top() >= from
 	var spans []interval
 	treeOf(&c.spans).Scan(func(_ string, iv interval) bool {
 		if iv.maxExcept(except) >= from {
@@ -50,14 +50,14 @@ func (c *Cache) Window(lookups int, from hlc.Timestamp, except id.Key) Window {
 // Max returns what Cache.Max does if that is at or above the window's timestamp. Otherwise it returns an upper bound below that timestamp.
 func (w *Window) Max(key string) hlc.Timestamp {
 	if !w.copied {
-		return w.cache.Max(key, w.except)
+		return w.cache.maxFrom(key, w.except, w.from)
 	}
-	ts := w.below
+	ts := w.from.Prev()
 	if i := sort.Search(len(w.spans), func(i int) bool { return beforeEnd(key, w.spans[i].end) }); i < len(w.spans) && w.spans[i].start <= key {
 		ts = w.spans[i].maxExcept(w.except)
 	}
 	if w.points {
-		ts = max(ts, w.cache.points.maxExcept(key, w.except))
+		ts = max(ts, w.cache.points.maxExcept(key, w.except, w.from))
 	}
 	return max(ts, w.cache.Low()) // last, as in Cache.Max
 }

@@ -48,8 +48,10 @@ type Leaseholder struct {
 	locks   *lock.Table
 	reads   *tscache.Cache // timestamp cache of reads; the next leaseholder of the same term inherits it
 	writes  *tscache.Cache // upper bounds of the timestamps of versions
-	recent  recentWrites
-	riders  riderQueue
+
+	gapPause atomic.Int64 // small commits until the next one looks for gaps
+	recent   recentWrites
+	riders   riderQueue
 
 	writable    chan struct{} // see holdWrites; nil if writes need not wait
 	beforeSplit endedLease    // the previous lease of this term, if the span has changed since; see lastRead

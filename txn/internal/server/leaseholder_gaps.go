@@ -21,6 +21,9 @@ const (
 	GapKeys = 16
 	// MaxGaps bounds the gaps of one request: each span latch is compared with all others, which is quadratic.
 	MaxGaps = 32
+	// gapPause is after how many small commits one looks for gaps again, once that has failed. A few rows with some indexes have enough keys
+	// for a gap, but are scattered, and the seeks that show it cost more than their latches.
+	gapPause = 16
 )
 
 // findGaps returns the gaps between stored keys that contain the sorted keys, each from its first key to its last.
@@ -114,6 +117,10 @@ func (s *Leaseholder) acquireGaps(ctx context.Context, w *protocol.WriteRequest)
 		slices.ContainsFunc(w.Writes, func(wr mvcc.Write) bool { return wr.Kind != mvcc.Put }) {
 		return nil, nil
 	}
+	isSmall := len(w.Writes) < protocol.ManyWrites
+	if isSmall && s.gapPause.Add(-1) > 0 {
+		return nil, nil
+	}
 	keys := w.Keys()
 	written := func(key string) bool {
 		_, is := slices.BinarySearch(keys, key)
@@ -125,7 +132,8 @@ func (s *Leaseholder) acquireGaps(ctx context.Context, w *protocol.WriteRequest)
 		want = append(want, latch.Point(anchor, latch.Write))
 	}
 	guard, list, err := s.latchGaps(ctx, keys, false, latch.Write, want)
-	if !shortcut.GapLatches.Count(list != nil && err == nil) {
+	if s.gapPause.Store(0); !shortcut.GapLatches.Count(list != nil && err == nil) {
+		s.gapPause.Store(gapPause)
 		return nil, err
 	}
 	// acquire waits for lock holders, and fails a transaction that has lost its locks.
