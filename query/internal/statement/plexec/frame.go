@@ -149,7 +149,7 @@ func (f *frame) nullOfDeclaration(ctx context.Context, d *plpgsql.Variable) (var
 	if d.Collation != "" {
 		return nullOf(plan.Collated(t, plan.Implicit(plan.ExplicitCollations[d.Collation]))), err
 	}
-	return nullOf(plan.Collated(t, max(t.Collation, f.collation))), err
+	return f.cache.nullOf(plan.Collated(t, max(t.Collation, f.collation))), err
 }
 
 // hasFields reports whether a variable is a record. A statement that is being parsed then depends on the answer.

@@ -77,7 +77,8 @@ type Cache struct {
 	sites      map[*plpgsql.Expr]*site
 	casts      map[[2]value.Type]*site
 	types      map[*plpgsql.Variable]declaredType
-	evaluators []*evaluator // idle ones
+	nullRows   map[value.Type]*record // by composite type; see Cache.nullOf
+	evaluators []*evaluator           // idle ones
 }
 
 // NewCache returns an empty cache. Long statements and values count against the memory of r.
@@ -90,7 +91,7 @@ const maxKeptSites = 128
 
 // EndStatement drops what refers to a statement's frames, and reports whether the rest is small enough to keep.
 func (c *Cache) EndStatement() bool {
-	if len(c.sites)+len(c.casts)+len(c.types)+len(c.bodies) > maxKeptSites {
+	if len(c.sites)+len(c.casts)+len(c.types)+len(c.nullRows)+len(c.bodies) > maxKeptSites {
 		return false
 	}
 	for _, s := range c.sites {
@@ -224,6 +225,22 @@ func (f *frame) castPlan(ctx context.Context, from, to value.Type) (*Plan, error
 type declaredType struct {
 	typ         value.Type
 	environment Environment
+}
+
+// nullOf is the function nullOf, and decodes the fields of a composite type only once.
+func (c *Cache) nullOf(t value.Type) variable {
+	if t.Kind != value.Record || t.Anonymous() {
+		return nullOf(t)
+	}
+	if c.nullRows[t] == nil {
+		if c.nullRows == nil {
+			c.nullRows = map[value.Type]*record{}
+		}
+		c.nullRows[t] = unpack(TypedValue{Type: t})
+	}
+	row := *c.nullRows[t]
+	row.cells = slices.Clone(row.cells)
+	return variable{TypedValue: TypedValue{Type: t}, isRow: true, fixed: true, row: &row}
 }
 
 // declaredType resolves the type of a declaration.
