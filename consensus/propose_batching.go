@@ -20,6 +20,7 @@ func (r *replica) proposeBatches() {
 	if r.delayBatch() {
 		return
 	}
+	r.lingerForCommands()
 	for r.canPropose() {
 		hasProposed := r.proposeNext()
 		r.times.isBlocked = false

@@ -38,12 +38,36 @@ func (r *replica) wakeForProposal() {
 }
 
 func (r *replica) mayBeDriven() bool {
-	pool, disk := &r.worker.pool.opts, r.host.log.Disk()
-	if !r.host.opts.ProposersFlush || pool.Manual || pool.Charge != nil || disk.Inline() {
+	if !r.waitsOnlyForLog() {
 		return false
 	}
-	_, isFlushing := disk.Progress()
-	return !isFlushing && len(atomicptr.Load(&r.publishedConfig).members) == 1 && !rarely("leave a proposal to the worker")
+	_, isFlushing := r.host.log.Disk().Progress()
+	return !isFlushing && !rarely("leave a proposal to the worker")
+}
+
+// waitsOnlyForLog reports whether Options.ProposersFlush applies to the replica.
+func (r *replica) waitsOnlyForLog() bool {
+	pool := &r.worker.pool.opts
+	return r.host.opts.ProposersFlush && !pool.Manual && pool.Charge == nil && !r.host.log.Disk().Inline() &&
+		len(atomicptr.Load(&r.publishedConfig).members) == 1
+}
+
+// lingerForCommands lets further commands join a batch that is about to be proposed. Without followers a batch waits for just one sync,
+// so the flusher would linger in vain: the group's next batch is not in the log before that sync has ended.
+func (r *replica) lingerForCommands() {
+	if r.waitsOnlyForLog() && r.canPropose() && r.openCommands() > 0 {
+		r.lingering.Wait(r.openCommands)
+	}
+}
+
+// openCommands returns the number of commands in the only queued batch, and 0 if there is none or it is full.
+func (r *replica) openCommands() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.queue) != 1 {
+		return 0
+	}
+	return r.queue[0].count
 }
 
 // postQuietly adds an input, for which the caller or the proposer of its write calls passFor.

@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
+	"github.com/phantomdb/phantomdb/consensus/internal/linger"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
 )
 
@@ -73,8 +74,9 @@ type replica struct {
 	times           replicationTimes
 	busyFollowers   busyFollowers
 	batchDelay      batchDelay
-	leaderReady     bool   // an entry of the present term has been applied
-	lastLeaderTerm  uint64 // the last term in which this replica led
+	lingering       linger.Policy // see lingerForCommands
+	leaderReady     bool          // an entry of the present term has been applied
+	lastLeaderTerm  uint64        // the last term in which this replica led
 
 	applying     bool          // the apply workers run an applyTask
 	applyBacklog []*pb.Message // MsgStorageApply that wait for it
