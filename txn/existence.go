@@ -14,13 +14,13 @@ import (
 )
 
 // PrefetchAbsent finds out which of many keys have no row, in batches by shard, and adds those to the read set. The next
-// Get of such a key needs no request, which speeds up the insertion of many rows. It does nothing for a single key, or
-// with TxOptions.Followers.
+// Get of such a key needs no request, which speeds up the insertion of many rows. It does nothing for a single key, for
+// few keys whose leaseholder is on this node, or with TxOptions.Followers.
 func (t *Tx) PrefetchAbsent(ctx context.Context, keys []string) error {
 	if err := t.checkOpen("prefetch"); err != nil {
 		return err
 	}
-	if !shortcut.AbsentKeys.Take(len(keys) >= 2 && !t.readsFollowers) {
+	if !shortcut.AbsentKeys.Take(len(keys) >= 2 && !t.readsFollowers && !t.areFewAndLocal(keys)) {
 		return nil
 	}
 	for some := range slices.Chunk(keys, shortcut.AbsentKeys.Limit(protocol.MaxCommandWrites)) { // each key takes a latch
@@ -53,6 +53,14 @@ func (t *Tx) prefetchAbsentKeys(ctx context.Context, keys []string) error {
 			t.reads.absent[key] = true
 		}
 	})
+}
+
+// fewLocalKeys is below how many keys of this node are cheaper to read one by one. The row cache then learns the gap in which a table grows.
+const fewLocalKeys = 16
+
+func (t *Tx) areFewAndLocal(keys []string) bool {
+	return len(keys) < shortcut.AbsentKeys.Limit(fewLocalKeys) && len(t.buffer.streamed) == 0 &&
+		!slices.ContainsFunc(keys, func(key string) bool { return t.leaseholderOf(key) == nil })
 }
 
 // Exist reports for each key whether it has a value, with one request per shard and some thousands of keys. Like Get, it

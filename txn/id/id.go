@@ -93,5 +93,5 @@ func DecodeTxn(b []byte) (t Txn, rest []byte, err error) {
 }
 
 func malformed(b []byte) error {
-	return fmt.Errorf("id: transaction %x is malformed", b[:min(len(b), 32)])
+	return fmt.Errorf("id: transaction %x is malformed", string(b[:min(len(b), 32)])) // a copy, so that b does not escape
 }

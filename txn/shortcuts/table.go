@@ -38,7 +38,7 @@ var Table = []Shortcut{
 	{"SoleShard", "routing each of many keys", "minSoleShardSpans", "TestKeysOfOneShardAreRoutedAtOnce"},
 	{"WriteIndex", "the search of all buffered writes", "maxUnindexedWrites", "application/plpgsql-last-row keys"},
 	{"KnownRows", "a remote get", "MaxKnownBytes MaxKnownRows", "round-trips/new-order/serializable at-other"},
-	{"AbsentKeys", "a get before each insert", "MaxCommandWrites", "round-trips/insert-20-rows/serializable at-spread"},
+	{"AbsentKeys", "a get before each insert", "MaxCommandWrites fewLocalKeys", "round-trips/insert-20-rows/serializable at-spread"},
 	{"LocksAhead", "a round trip for the locks of a foreign key", "maxRowsLockedAhead", "round-trips/insert-20-rows/serializable at-spread"},
 	{"ReadBarrier", "the leaseholder, for a current read", "maxReplicaSnapshots maxRowsAtBarrier", "round-trips/new-order/serializable at-spread"},
 	{"QuietReplicas", "the leaseholders, for the fragments of small tables", "", "TestCrossShardCosts"},

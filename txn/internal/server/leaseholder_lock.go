@@ -145,6 +145,9 @@ func (s *Leaseholder) readLocked(ctx context.Context, g *protocol.LockRequest) (
 // readBesideWriters is readLocked for a lock that lets others write the key. It returns no value, and finds the key only if it exists
 // both at the snapshot and now. The lock keeps it from being deleted from here on.
 func (s *Leaseholder) readBesideWriters(ctx context.Context, g *protocol.LockRequest) (protocol.KeyRead, error) {
+	if read, ok := s.existsUnlatched(g.Key, &g.ReadView); ok {
+		return read, s.confirmLease(ctx)
+	}
 	then, err := s.Get(ctx, &protocol.GetRequest{ReadView: g.ReadView, Key: g.Key})
 	if err != nil {
 		return protocol.KeyRead{}, RefusalOf(err)

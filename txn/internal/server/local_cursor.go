@@ -53,21 +53,40 @@ func (s *Leaseholder) OpenCursor(ctx context.Context, from consensus.NodeID, v *
 
 // Get reads a key. The value is in the memory of buf if it fits.
 func (c *Cursor) Get(key string, buf []byte) (_ protocol.KeyRead, ok bool) {
-	store := c.s.store
-	writes := store.CacheWrites()
-	v, ok := store.ReadCached(key, buf, c.at, c.txn)
-	ok = ok && v.TS <= c.at && c.s.latches.IsFreeToRead(key, "") && (!store.MayHaveIntents() || len(store.Intents(key)) == 0)
+	v, writes, ok := c.s.readUnlatched(key, buf, c.at, c.txn)
 	if !shortcut.Cursor.Count(ok && c.confirm(key, key, writes)) {
 		return protocol.KeyRead{}, false
 	}
 	return protocol.NewKeyRead(&v, 0), true
 }
 
+// readUnlatched takes steps 1 and 2 for a key. writes is for step 3.
+func (s *Leaseholder) readUnlatched(key string, buf []byte, at hlc.Timestamp, txn id.Key) (v mvcc.Version, writes uint64, ok bool) {
+	writes = s.store.CacheWrites()
+	v, ok = s.store.ReadCached(key, buf, at, txn)
+	return v, writes, ok && v.TS <= at && s.latches.IsFreeToRead(key, "") && (!s.store.MayHaveIntents() || len(s.store.Intents(key)) == 0)
+}
+
+// existsUnlatched is Cursor.Get without the value, for a request that is prepared and admitted. The caller then confirms the lease. The version
+// that it finds is also the newest one.
+func (s *Leaseholder) existsUnlatched(key string, view *protocol.ReadView) (_ protocol.KeyRead, ok bool) {
+	if !shortcut.Cursor.On() || s.store.Provisional(view.Txn) != nil { // see readerAs
+		return protocol.KeyRead{}, false
+	}
+	var buf [512]byte
+	s.reads.RaiseTop(view.At)
+	v, writes, ok := s.readUnlatched(key, buf[:0], view.At, view.Txn)
+	return protocol.KeyRead{Found: v.Exists(), TS: v.TS}, shortcut.Cursor.Count(ok && s.isUnchanged(writes, view.At))
+}
+
+// isUnchanged is step 3. The end of a lease releases the latches of writes that may yet be applied.
+func (s *Leaseholder) isUnchanged(writes uint64, at hlc.Timestamp) bool {
+	return s.store.CacheWrites() == writes && at >= s.store.State().Threshold && s.CheckActive() == nil
+}
+
 // confirm is step 3 for the keys from first to last. It also counts the read as load of the shard.
 func (c *Cursor) confirm(first, last string, writes uint64) bool {
-	s := c.s
-	// The end of a lease releases the latches of writes that may yet be applied, and a split takes keys away.
-	return s.store.CacheWrites() == writes && c.at >= s.store.State().Threshold && s.CheckActive() == nil && s.r.AdmitFor(c.from, s.generation, first, last)
+	return c.s.isUnchanged(writes, c.at) && c.s.r.AdmitFor(c.from, c.s.generation, first, last) // a split takes keys away
 }
 
 var idleScans = sync.Pool{New: func() any { return new(rowcache.Scan) }}
