@@ -302,6 +302,16 @@ func storageKey(t *catalog.Table, index uint16, values []value.Value) string {
 	return t.UniqueKey(&t.Indexes[i], values)
 }
 
+// storageKeyOf is storageKey for the values of some columns.
+func storageKeyOf(t *catalog.Table, index uint16, columns []int, list []value.Value) string {
+	var few [32]value.Value
+	values := slices.Grow(few[:0], len(t.Columns))[:len(t.Columns)]
+	for i, c := range columns {
+		values[c] = list[i]
+	}
+	return storageKey(t, index, values)
+}
+
 // referencedKey returns the storage key in the referenced table for values of the referencing columns. It is empty if
 // the table can have no such key.
 func (c *foreignKeyCheck) referencedKey(values []value.Value) string {
@@ -309,7 +319,7 @@ func (c *foreignKeyCheck) referencedKey(values []value.Value) string {
 	if key == nil {
 		return ""
 	}
-	return storageKey(c.referenced, c.Index, spreadColumns(c.referenced, c.Referenced, key))
+	return storageKeyOf(c.referenced, c.Index, c.Referenced, key)
 }
 
 // referencedValues returns the values of the referenced columns that equal those of the referencing ones, nil if there are none. They

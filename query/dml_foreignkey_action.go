@@ -308,7 +308,7 @@ func (c *foreignKeyCheck) cascadeBatches() (batches [][]foreignKeyValue, err err
 		for found && !done[next] {
 			done[next] = true
 			chain = append(chain, next)
-			next, found = place[storageKey(c.referenced, c.Index, spreadColumns(c.referenced, c.Referenced, c.keys[next].next))]
+			next, found = place[storageKeyOf(c.referenced, c.Index, c.Referenced, c.keys[next].next)]
 		}
 		if isCycle := found && next == i; isCycle && len(chain) > limit {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "ON UPDATE CASCADE of %d keys that take each other's values in a cycle: at most %d are supported",

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"sync"
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -28,6 +29,31 @@ type statement struct {
 	retries
 	attempt
 }
+
+// idleStatements has statements without state. Their values may have capacity.
+var idleStatements = sync.Pool{New: func() any { return new(statement) }}
+
+// recycle keeps the memory of a client's statement that has returned a result, if it was a small query. Others may live on in a cursor, a
+// portal, or a check that waits for the commit.
+func (st *statement) recycle(r *Result) {
+	if _, takesAll := st.to.(toCaller); takesAll && st.wasSmallQuery && r != nil && r.More == nil {
+		*st = statement{attempt: attempt{values: st.values}}
+		idleStatements.Put(st)
+	}
+}
+
+// endAttempt forgets the state of an attempt. After a small query it keeps the memory of the values, for params.
+func (st *statement) endAttempt(hasSucceeded bool) {
+	p, values := st.planned, st.values
+	isSmall := hasSucceeded && p != nil && p.change == nil && p.query.rowPlan != nil && !p.query.bound.Within && !p.runsOthers()
+	st.attempt = attempt{wasSmallQuery: isSmall}
+	if isSmall && len(values) > len(st.args) && cap(values) <= maxSpareValues { // otherwise they may be the caller's arguments
+		clear(values)
+		st.values = values[:0]
+	}
+}
+
+const maxSpareValues = 64
 
 // A request is what a statement runs. Parsing completes it, and each attempt begins with the same: one that runs parts first
 // puts their results into it, and then restores it.
@@ -121,9 +147,10 @@ type attempt struct {
 	locks   []plan.Lock       // likewise for SELECT ... FOR UPDATE
 	report  *exec.Report      // what operators did; may be nil
 
-	verify    bool // check results: see verifyResult
-	undecided bool // verifyResult could not judge a result
-	repeats   bool // it runs again after txn.ErrStatementStale
+	verify        bool // check results: see verifyResult
+	undecided     bool // verifyResult could not judge a result
+	repeats       bool // it runs again after txn.ErrStatementStale
+	wasSmallQuery bool // see endAttempt
 }
 
 // newStatement returns a statement that is only planned or described, or that runs a bound query. All others go through execute.

@@ -135,13 +135,14 @@ func (st *statement) releaseUnmatched(ctx context.Context, tx *txn.Tx, changed *
 // none, as after an outer join.
 func lockedKey(q *plannedQuery, lock int, r []value.Value) string {
 	t, hidden := q.Locks[lock].Table, r[len(r)-q.Hidden:]
-	values := make([]value.Value, len(t.Columns))
-	for i, c := range t.Key {
-		if values[c] = hidden[q.Locks[lock].Key[i]]; values[c].IsNull() {
+	key := make([]value.Value, 0, 4)
+	for _, at := range q.Locks[lock].Key {
+		if hidden[at].IsNull() {
 			return ""
 		}
+		key = append(key, hidden[at])
 	}
-	return t.RowKey(values)
+	return storageKeyOf(t, 0, t.Key, key)
 }
 
 // lockChanged locks the rows that the previous try of an UPDATE or DELETE matched, in key order.

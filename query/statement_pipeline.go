@@ -30,10 +30,15 @@ import (
 //	runAtSnapshot  gives each statement at READ COMMITTED its own snapshot
 //	planAndRun     binds and optimizes unless the plan is cached, and passes its rows to the destination or to a writer
 func (s *Session) execute(ctx context.Context, r request, p parent, to destination) (*Result, error) {
-	st := &statement{session: s, request: r, parent: p, to: to}
+	st := idleStatements.Get().(*statement) //nolint:forcetypeassert // the pool has no others
+	st.session, st.request, st.parent, st.to = s, r, p, to
 	switch p.kind {
 	case byClient:
-		return st.runForClient(ctx)
+		result, err := st.runForClient(ctx)
+		if err == nil {
+			st.recycle(result)
+		}
+		return result, err
 	case byUtility:
 		return st.run(ctx)
 	case byVolatileFunction:

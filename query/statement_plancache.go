@@ -455,7 +455,13 @@ func (st *statement) params(c *compiled) ([]value.Value, error) {
 	if len(c.lifted) == 0 && len(c.facts) == 0 {
 		return st.args, nil
 	}
-	list := append(make([]value.Value, 0, len(st.args)+len(c.lifted)+len(c.facts)), st.args...)
+	var list []value.Value
+	if n := len(st.args) + len(c.lifted) + len(c.facts); len(st.values) == 0 && cap(st.values) >= n { // left by an earlier statement
+		list, st.values = st.values, nil
+	} else {
+		list = make([]value.Value, 0, n)
+	}
+	list = append(list, st.args...)
 	for _, l := range c.lifted {
 		v, err := l.value(st.sql, st.scan.Constants)
 		if err != nil {

@@ -119,7 +119,7 @@ func (st *statement) runAttempts(ctx context.Context, loop retryLoop, run attemp
 			return nil, err
 		}
 		r, step, err := st.runAttempt(ctx, &loop, run)
-		st.attempt = attempt{}
+		st.endAttempt(err == nil)
 		switch step {
 		case retryNone:
 			return r, err

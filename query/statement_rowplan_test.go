@@ -17,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/base/stats"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // fewRowsSchema has each kind of key by which a statement finds few rows.
@@ -499,5 +500,29 @@ func TestUniqueKeysBeatWiderIndex(t *testing.T) {
 			play(t, s, []step{{"select sum(v) from t where a = 7 and b in (1, 2, 200)", []string{"2803"}}, {SQL: "analyze"}})
 		}
 		require.Contains(t, planOf("a = 7 and b in (1, 2, 3, 4, 5) and c = 1402"), "by_c")
+	})
+}
+
+// A small query leaves its frame to the next one, of any session. Neither may see or change what belongs to the other's caller.
+func TestReusedFrameSharesNothing(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e := boot(t, 1, 0).Engines[0]
+		sessions := []*query.Session{e.Session(), e.Session()}
+		defer sessions[0].Close(t.Context())
+		defer sessions[1].Close(t.Context())
+		sqltest.RunEach(t, sessions[0], "create table t (id int primary key, v int)", "insert into t select g, 10 * g from generate_series(0, 99) g")
+		var results []*query.Result
+		var arguments [][]value.Value
+		for i := range 60 {
+			args := append(make([]value.Value, 0, 8), integer(i))
+			sql := []string{"select v from t where id = $1", fmt.Sprintf("select v - %d + $1 from t where id = %d", i, i), "update t set v = v + 0 where id = $1 returning v"}[i%3]
+			r, err := sessions[i%2].Run(t.Context(), sql, args...)
+			require.NoError(t, err)
+			results, arguments = append(results, r), append(arguments, args)
+		}
+		for i, r := range results {
+			require.Equal(t, [][]value.Value{{integer(10 * i)}}, r.Rows)
+			require.Equal(t, []value.Value{integer(i), {}}, arguments[i][:2])
+		}
 	})
 }
