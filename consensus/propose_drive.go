@@ -52,22 +52,23 @@ func (r *replica) waitsOnlyForLog() bool {
 		len(atomicptr.Load(&r.publishedConfig).members) == 1
 }
 
-// lingerForCommands lets further commands join a batch that is about to be proposed. Without followers a batch waits for just one sync,
-// so the flusher would linger in vain: the group's next batch is not in the log before that sync has ended.
+// lingerForCommands lets further commands join a batch that is about to be proposed. Without followers that is the only time at which they
+// can: the group's next batch waits for the sync of this one. One group of a pass lingers for all.
 func (r *replica) lingerForCommands() {
-	if r.waitsOnlyForLog() && r.canPropose() && r.openCommands() > 0 {
-		r.lingering.Wait(r.openCommands)
+	w := r.worker
+	if w.lingeredIn != w.passes && r.waitsOnlyForLog() && r.canPropose() && r.queuedCommands() > 0 {
+		w.lingeredIn = w.passes
+		w.lingering.Wait(r.queuedCommands)
 	}
 }
 
-// openCommands returns the number of commands in the only queued batch, and 0 if there is none or it is full.
-func (r *replica) openCommands() int {
+func (r *replica) queuedCommands() (n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.queue) != 1 {
-		return 0
+	for _, b := range r.queue {
+		n += b.count
 	}
-	return r.queue[0].count
+	return n
 }
 
 // postQuietly adds an input, for which the caller or the proposer of its write calls passFor.

@@ -10,7 +10,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
-	"github.com/phantomdb/phantomdb/consensus/internal/linger"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
 )
 
@@ -74,9 +73,8 @@ type replica struct {
 	times           replicationTimes
 	busyFollowers   busyFollowers
 	batchDelay      batchDelay
-	lingering       linger.Policy // see lingerForCommands
-	leaderReady     bool          // an entry of the present term has been applied
-	lastLeaderTerm  uint64        // the last term in which this replica led
+	leaderReady     bool   // an entry of the present term has been applied
+	lastLeaderTerm  uint64 // the last term in which this replica led
 
 	applying     bool          // the apply workers run an applyTask
 	applyBacklog []*pb.Message // MsgStorageApply that wait for it

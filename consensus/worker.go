@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
+	"github.com/phantomdb/phantomdb/consensus/internal/linger"
 )
 
 // An input is one item of a worker's inbox. kind determines which fields are set.
@@ -70,6 +71,8 @@ type worker struct {
 	nextPass        []*replica // replicas to drain in the next pass
 	commitDeferrers []*replica // replicas with deferred commit messages, see broadcastCommit
 	passes          uint64     // number of passes, including the present one
+	lingering       linger.Policy
+	lingeredIn      uint64 // the last pass that has used it
 	toFlush         []*hostWorker
 	applyScratch    applyBatch
 }

@@ -45,9 +45,9 @@ func (st *statement) recycle(r *Result) {
 // endAttempt forgets the state of an attempt. After a small query it keeps the memory of the values, for params.
 func (st *statement) endAttempt(hasSucceeded bool) {
 	p, values := st.planned, st.values
-	isSmall := hasSucceeded && p != nil && p.change == nil && p.query.rowPlan != nil && !p.query.bound.Within && !p.runsOthers()
+	isSmall := hasSucceeded && p != nil && p.change == nil && p.query.rowPlan != nil && !p.runsOthers()
 	st.attempt = attempt{wasSmallQuery: isSmall}
-	if isSmall && len(values) > len(st.args) && cap(values) <= maxSpareValues { // otherwise they may be the caller's arguments
+	if isSmall && len(p.lifted)+len(p.facts) > 0 && cap(values) <= maxSpareValues { // otherwise they are the arguments
 		clear(values)
 		st.values = values[:0]
 	}

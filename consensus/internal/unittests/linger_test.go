@@ -36,6 +36,9 @@ func TestPolicyLingersWhileBatchesGrow(t *testing.T) {
 		require.Equal(t, 1000, yields(&p, 0, oneIn(3)), "some batches grow")
 		require.Less(t, yields(&p, 0, oneIn(20)), 100, "few batches grow")
 		require.Greater(t, yields(&p, time.Millisecond, oneIn(1)), 950, "busy again")
-		require.Less(t, yields(&p, 10*time.Millisecond, oneIn(1)), 40, "another program keeps the CPU")
+		require.Less(t, yields(&p, 3*time.Millisecond, oneIn(1)), 15, "another program keeps the CPU")
+		require.Zero(t, yields(&p, 3*time.Millisecond, oneIn(1)), "no time has passed since")
+		time.Sleep(time.Second) // the pause ends
+		require.Greater(t, yields(&p, 0, oneIn(1)), 950, "that program has ended")
 	})
 }
