@@ -22,61 +22,128 @@ import (
 // read the rows as they were before it, a row that one part has changed is left alone by the others, and the AFTER triggers fire at the
 // end. As in PostgreSQL, the queries whose rows the statement reads run before it, and the others after it, the last one first.
 
-// A withRun runs the parts of a statement whose WITH clause changes rows.
-type withRun struct {
-	outer *statement // its request gets the results of the queries that have run
-	with  *pgquery.WithClause
-	// shared marks the queries that only read, but must run once for all parts because each run could return other rows.
-	shared []bool
-	held   exec.Hold // counts these results
+// withParts are the parts of a statement whose WITH clause changes rows. They are safe for concurrent use.
+type withParts struct {
+	queries    []withQuery // in the order in which they run; each has placeholders for the results of earlier ones
+	main       *pgquery.Node
+	beforeMain int // how many of the queries run before it
+	partPlans
+}
+
+// A withQuery is a query of the clause as a statement.
+type withQuery struct {
+	name        string
+	node        *pgquery.Node
+	followsPart bool // the query before it is not one that it needs, so the statement triggers of the earlier parts are queued first
 }
 
 // runWithCTEChanges runs a statement whose WITH clause changes rows. p is the plan of the entire statement.
-func (st *statement) runWithCTEChanges(ctx context.Context, p *compiled) (*Result, error) {
+func (st *statement) runWithCTEChanges(ctx context.Context, p *compiled) (r *Result, err error) {
 	defer func(whole request) { st.request = whole }(st.request)
-	w, c := &withRun{outer: st}, st.command
+	parts, c := p.with, st.command
 	ctx = st.session.writing(ctx, c.began) // the rows of the parts may be written after these have ended
-	defer w.held.Release()
+	var results exec.Hold
+	defer results.Release()
 	defer st.session.leaveFrame(st.session.enterFrame())
-	n, err := st.syntaxTree(false)
-	if err != nil {
+	if err := st.adoptLifted(p, c.began); err != nil {
 		return nil, err
 	}
-	n = proto.CloneOf(n)
-	st.key, st.node, st.types = nil, n, p.query.Params[:len(st.args):len(st.args)]
-	clause := syntax.WithClause(n)
-	w.with, *clause, c.hasParts = *clause, nil, true
+	c.hasParts = true
 	if c.pin(true); p.change != nil {
 		err = c.beginChange(ctx, p.change)
 	}
-	read := w.readBy(n, len(w.with.Ctes))
-	w.findShared(p.schema, read)
-	if err == nil {
-		err = w.runParts(ctx, read)
+	for i := 0; err == nil && i < parts.beforeMain; i++ {
+		err = st.runWithQuery(ctx, parts, i, &results)
 	}
 	if err != nil {
 		return nil, err
 	}
-	*clause = w.only(read)
-	r, err := st.planAndRun(ctx, c.tx, nil, c.began)
-	for i := len(w.with.Ctes) - 1; err == nil && i >= 0; i-- {
-		if c.queueStatementTriggers(); w.isWaiting(i) {
-			err = w.runParts(ctx, append(w.readBy(w.query(i), i), i))
+	st.node, st.keptPlan = parts.main, parts.planOf(len(parts.queries), st.returned)
+	r, err = st.planAndRun(ctx, c.tx, nil, c.began)
+	for i := parts.beforeMain; err == nil && i < len(parts.queries); i++ {
+		if parts.queries[i].followsPart {
+			c.queueStatementTriggers()
 		}
+		err = st.runWithQuery(ctx, parts, i, &results)
 	}
 	if err == nil {
+		c.queueStatementTriggers()
 		err = c.finish(ctx, st)
 	}
 	return r, err
 }
 
-func (w *withRun) query(i int) *pgquery.Node { return w.with.Ctes[i].GetCommonTableExpr().Ctequery }
+// planFactor is about how many times their size the RETURNING rows of a WITH query take as constants in another part's plan.
+const planFactor = 2
 
-// isWaiting reports whether a query of the clause runs by itself, and has not run.
-func (w *withRun) isWaiting(i int) bool { return w.query(i).GetSelectStmt() == nil || w.shared[i] }
+// runWithQuery runs one of parts.queries, and adds its result to the request. results counts their memory.
+func (st *statement) runWithQuery(ctx context.Context, parts *withParts, i int, results *exec.Hold) error {
+	part, around := st.part(parts.queries[i].node), st.asParent(byWithClause, st.command.tx, st.command.began)
+	part.keptPlan, around.explained = parts.planOf(i, st.returned), st.explained.addPart(parts.queries[i].name)
+	r, err := st.session.execute(ctx, part, around, toMemory{})
+	st.session.enterFrame() // its rows are pending until the statement ends
+	if err != nil {
+		return err
+	}
+	st.session.running.held.Release() // results counts the rows from here on
+	if err := results.Resize(st.session.engine.runner.Memory, results.Bytes()+planFactor*rowsource.BoxedRowBytes(r.Rows)); err != nil {
+		return err
+	}
+	st.addResult(r, parts.cached)
+	return nil
+}
+
+// A withSplitter puts the queries of a WITH clause in the order in which they run.
+type withSplitter struct {
+	*withParts
+	with *pgquery.WithClause // with placeholders for the queries that are in withParts
+	// shared marks the queries that only read, but must run once for all parts because each run could return other rows.
+	shared []bool
+}
+
+// splitWith returns the parts of a statement that has the plan c. lifted says whether that has lifted constants.
+func (st *statement) splitWith(c *compiled, lifted, cached bool) (*withParts, error) {
+	n, err := st.treeOfPlan(c, lifted)
+	if err != nil {
+		return nil, err
+	}
+	w := withSplitter{withParts: &withParts{main: proto.CloneOf(n), partPlans: partPlans{cached: cached}}}
+	clause := syntax.WithClause(w.main)
+	w.with, *clause = *clause, nil
+	read := w.readBy(w.main, len(w.with.Ctes))
+	w.findShared(c.schema, read)
+	w.add(read)
+	*clause, w.beforeMain = w.only(read), len(w.queries)
+	for i := len(w.with.Ctes) - 1; i >= 0; i-- {
+		if first := len(w.queries); w.isWaiting(i) {
+			w.add(append(w.readBy(w.query(i), i), i))
+			w.queries[first].followsPart = true
+		}
+	}
+	return w.withParts, nil
+}
+
+// add appends those of some queries that are waiting, and replaces them by placeholders.
+func (w *withSplitter) add(positions []int) {
+	for _, i := range positions {
+		if !w.isWaiting(i) {
+			continue
+		}
+		with := w.only(append(w.readBy(w.query(i), i), i))
+		w.queries = append(w.queries, withQuery{name: w.with.Ctes[i].GetCommonTableExpr().Ctename, node: binder.ChangingWithQuery(with, len(with.Ctes)-1)})
+		w.with, w.shared[i] = binder.ReplaceWithQuery(w.with, i, len(w.queries)), false
+	}
+}
+
+func (w *withSplitter) query(i int) *pgquery.Node {
+	return w.with.Ctes[i].GetCommonTableExpr().Ctequery
+}
+
+// isWaiting reports whether a query of the clause runs by itself, and was not added.
+func (w *withSplitter) isWaiting(i int) bool { return w.query(i).GetSelectStmt() == nil || w.shared[i] }
 
 // findShared sets w.shared. read are the queries that the main statement reads.
-func (w *withRun) findShared(schema *catalog.Schema, read []int) {
+func (w *withSplitter) findShared(schema *catalog.Schema, read []int) {
 	readers := make([]int, len(w.with.Ctes))
 	for i := range readers {
 		if w.query(i).GetSelectStmt() == nil {
@@ -111,7 +178,7 @@ func mayVary(schema *catalog.Schema, query *pgquery.Node) (varies bool) {
 }
 
 // readBy returns the positions of the first count queries that a statement refers to, also through others, in ascending order.
-func (w *withRun) readBy(n *pgquery.Node, count int) (list []int) {
+func (w *withSplitter) readBy(n *pgquery.Node, count int) (list []int) {
 	readers := []*pgquery.Node{n}
 	for i := count - 1; i >= 0; i-- {
 		name := w.with.Ctes[i].GetCommonTableExpr().Ctename
@@ -124,7 +191,7 @@ func (w *withRun) readBy(n *pgquery.Node, count int) (list []int) {
 }
 
 // only returns the clause with some of its queries, nil for none.
-func (w *withRun) only(positions []int) *pgquery.WithClause {
+func (w *withSplitter) only(positions []int) *pgquery.WithClause {
 	if len(positions) == 0 {
 		return nil
 	}
@@ -133,35 +200,6 @@ func (w *withRun) only(positions []int) *pgquery.WithClause {
 		c.Ctes = append(c.Ctes, w.with.Ctes[i])
 	}
 	return c
-}
-
-// planFactor is about how many times their size the RETURNING rows of a WITH query take as constants in another part's plan.
-const planFactor = 2
-
-// runParts runs those of some queries that are waiting, and replaces them by their results.
-func (w *withRun) runParts(ctx context.Context, positions []int) error {
-	st := w.outer
-	for _, i := range positions {
-		if !w.isWaiting(i) {
-			continue
-		}
-		with := w.only(append(w.readBy(w.query(i), i), i))
-		part, around := st.part(binder.ChangingWithQuery(with, len(with.Ctes)-1)), st.asParent(byWithClause, st.command.tx, st.command.began)
-		part.sharesNode = false
-		around.explained = st.explained.addPart(w.with.Ctes[i].GetCommonTableExpr().Ctename)
-		r, err := st.session.execute(ctx, part, around, toMemory{})
-		st.session.enterFrame() // its rows are pending until the statement ends
-		if err == nil {
-			st.session.running.held.Release() // w.held counts the rows from here on
-			err = w.held.Resize(st.session.engine.runner.Memory, w.held.Bytes()+planFactor*rowsource.BoxedRowBytes(r.Rows))
-		}
-		if err != nil {
-			return err
-		}
-		st.returned = append(slices.Clip(st.returned), binder.SubqueryResult{Columns: r.Columns, Rows: r.Rows})
-		w.with, w.shared[i] = binder.ReplaceWithQuery(w.with, i, len(st.returned)), false
-	}
-	return nil
 }
 
 // explainParts plans the WITH queries of a statement that change rows, for an EXPLAIN that runs nothing. p is the plan of the whole.

@@ -70,7 +70,7 @@ type request struct {
 	variables    exec.Variables          // of that procedure; may be nil
 
 	key      []byte                       // in the plan cache; nil: not cached
-	keptPlan *atomicptr.Pointer[compiled] // replaces the plan cache for one of lockingParts; may be nil
+	keptPlan *atomicptr.Pointer[compiled] // replaces the plan cache for a part of a statement: see partPlans; may be nil
 
 	reads      bool // it changes no rows
 	sharesNode bool // node belongs to another statement, so the binder needs a copy

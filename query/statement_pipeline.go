@@ -491,10 +491,14 @@ func (st *statement) buildPlan(ctx context.Context, schema *catalog.Schema, lift
 		c.expansions = newExpansions(c, forCache)
 	}
 	c.readsLater = c.runsOthers() && c.mayReadLater()
-	if c.query.bound.Within && !c.query.bound.Changes {
-		if c.locking, err = st.splitLocking(c, lift, cached); err != nil {
-			return nil, err
-		}
+	switch {
+	case c.query.bound.Changes: // its parts split off their own locking subqueries
+		c.with, err = st.splitWith(c, lift, cached)
+	case c.query.bound.Within:
+		c.locking, err = st.splitLocking(c, lift, cached)
+	}
+	if err != nil {
+		return nil, err
 	}
 	return c, nil
 }

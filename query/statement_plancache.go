@@ -46,6 +46,7 @@ type compiled struct {
 	security        *binder.Security              // nil unless a table has row-level security
 	expansions      *expansions                   // nil unless it needsExpansion
 	locking         *lockingParts                 // nil unless it has subqueries that lock rows
+	with            *withParts                    // nil unless it has WITH queries that change rows
 	outputArguments []*pgquery.Node               // of a CALL
 	tableless       bool                          // it names no table and no user-defined type, and does not show the schema
 	readsLater      bool                          // it may read after a statement inside it has written: see command.pin
@@ -120,8 +121,7 @@ func isClockWord(sql string, k parse.Constant) bool {
 	return word != ""
 }
 
-// cacheable reports whether the plan can be cached: its fixed constants are short, and it has no data-modifying WITH
-// query and no WHERE CURRENT OF.
+// cacheable reports whether the plan can be cached: its fixed constants are short, and it has no WHERE CURRENT OF.
 func (c *compiled) cacheable() bool {
 	if c.change != nil && c.change.Cursor != "" {
 		return false
@@ -130,7 +130,7 @@ func (c *compiled) cacheable() bool {
 	for _, f := range c.fixed {
 		n += len(f.text)
 	}
-	return n <= maxKey && !c.query.bound.Changes // each execution is bound with the result of the changes
+	return n <= maxKey
 }
 
 // suitsArguments reports whether the plan was optimized for arguments like those of the statement.

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/internal/base/stats"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -207,5 +208,40 @@ func TestPlansForConstantsOfIndexes(t *testing.T) {
 		require.Len(t, plans, 2)
 		require.Contains(t, plans[0], "index t_open")
 		require.NotContains(t, plans[1], "index t_open")
+	})
+}
+
+// The parts of a statement whose WITH changes rows keep their plans, one for each number of rows. Those of another run must not show.
+func TestChangingWithQueriesKeepTheirPlans(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 1, 0).Engines[0].Session()
+		defer s.Close(t.Context())
+		sqltest.RunEach(t, s, "create type mood as enum ('ok', 'sad')",
+			`create table a (id int primary key, owner int, v int, name varchar(5), price numeric(6, 2), u uuid, at timestamptz, j jsonb, tags text[], m mood)`,
+			`insert into a select g, g % 10, 0, 'n' || g, g / 4.0, md5(g::text)::uuid, '2026-01-01 00:00Z', '{"a": 1}', '{x}', 'ok' from generate_series(1, 400) g`,
+			"create table owner (id int primary key, total int)", "insert into owner select g, 0 from generate_series(0, 9) g",
+			"create table log (id int, note text)", "analyze")
+		round := func(id int) (misses int64) {
+			before := stats.PlanCacheMisses.Load()
+			for n := range 3 {
+				ids, count := fmt.Sprintf("id between %d and %d", id, id+n-1), fmt.Sprint(n)
+				play(t, s, []step{
+					{"with d as (update a set v = v + 1 where " + ids + " returning *) select count(*) from d where name = 'n' || id and price = id / 4.0 and m = 'ok'", []string{count}},
+					{"with d as (update a set v = v + 1 where " + ids + " returning owner), o as (update owner set total = total + 1 from d where id = d.owner returning id), " +
+						fmt.Sprintf("l as (insert into log select id, 'r%d' from o) select count(*) from d", id), []string{count}},
+					{fmt.Sprintf("with d as (delete from log where note = 'r%d' returning id) select count(*) from d", id), []string{count}},
+					{"with j as (update a set v = 0 where id in (select id from a where " + ids + " for update skip locked) returning v) select count(*) from j where v = 0", []string{count}},
+				})
+			}
+			return stats.PlanCacheMisses.Load() - before
+		}
+		require.Positive(t, round(100))
+		require.Zero(t, round(110)+round(120))
+		play(t, s, []step{
+			{"select sum(total), sum(v) from owner, (select sum(v) v from a) a", []string{"9|0"}},
+			{"with d as (update a set v = v + 1 where id between 1 and 400 returning *) select count(*) from d where name = 'n' || id and price = id / 4.0 and m = 'ok'", []string{"400"}},
+			{SQL: "alter table a drop column m"},
+			{"with d as (update a set v = v + 1 where id between 1 and 1 returning *) select count(*) from d where name = 'n' || id and price = id / 4.0 and m = 'ok'", []string{"!42703"}},
+		})
 	})
 }
