@@ -2,5 +2,9 @@
 
 package linger
 
+import "time"
+
 // yieldThread does nothing: its effect is only measured on Linux.
 func yieldThread() {}
+
+func processCPUTime() time.Duration { return 0 }

@@ -30,7 +30,7 @@ func yields(p *linger.Policy, takes time.Duration, grow func(n int) int) (n int)
 func TestPolicyLingersWhileBatchesGrow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		oneIn := func(k int) func(int) int { return func(n int) int { return max(0, 1-n%k) } }
-		var p linger.Policy
+		p := linger.Policy{CPUTime: func() time.Duration { return 0 }}
 		require.Less(t, yields(&p, 0, func(int) int { return 0 }), 40, "idle")
 		require.Greater(t, yields(&p, 0, oneIn(1)), 950, "busy")
 		require.Equal(t, 1000, yields(&p, 0, oneIn(3)), "some batches grow")
@@ -40,5 +40,10 @@ func TestPolicyLingersWhileBatchesGrow(t *testing.T) {
 		require.Zero(t, yields(&p, 3*time.Millisecond, oneIn(1)), "no time has passed since")
 		time.Sleep(time.Second) // the pause ends
 		require.Greater(t, yields(&p, 0, oneIn(1)), 950, "that program has ended")
+		began := time.Now()
+		p.CPUTime = func() time.Duration { return time.Since(began) / 2 }
+		time.Sleep(time.Minute) // in which the process is busy
+		require.Equal(t, 1000, yields(&p, 3*time.Millisecond, oneIn(1)), "it waits for time slices anyway")
+		require.Less(t, yields(&p, 10*time.Millisecond, oneIn(1)), 15, "but not for so long")
 	})
 }
