@@ -63,6 +63,8 @@ func (d *decoder) decodeNodeBody(n *pgquery.Node, name string) {
 		n.Node = &pgquery.Node_UpdateStmt{UpdateStmt: decodeObject(d, decodeUpdateStmtField)}
 	case "DeleteStmt":
 		n.Node = &pgquery.Node_DeleteStmt{DeleteStmt: decodeObject(d, decodeDeleteStmtField)}
+	case "DeclareCursorStmt":
+		n.Node = &pgquery.Node_DeclareCursorStmt{DeclareCursorStmt: decodeObject(d, decodeDeclareCursorStmtField)}
 	default:
 		d.bad = true
 	}
@@ -266,6 +268,19 @@ func decodeDeleteStmtField(d *decoder, m *pgquery.DeleteStmt, name string) {
 		m.WhereClause = d.node()
 	case "returningList":
 		m.ReturningList = d.nodes()
+	default:
+		d.bad = true
+	}
+}
+
+func decodeDeclareCursorStmtField(d *decoder, m *pgquery.DeclareCursorStmt, name string) {
+	switch name {
+	case "portalname":
+		m.Portalname = d.string()
+	case "options":
+		m.Options = d.int()
+	case "query":
+		m.Query = d.node()
 	default:
 		d.bad = true
 	}

@@ -40,7 +40,8 @@ func statements(t testing.TB) (list []string) {
 	}
 	require.Greater(t, len(list), 1000)
 	return append(append(list, samples...), `select 'a"b\c/<>&''', "\t\r\n\b\f\v\x7f" as "x""\y", e'\x01\u2028' || 'ä𝄞'`, "select 0, 0.0, false, null, -1, '', 2147483648",
-		"insert into t values (default, 1) returning *", "select distinct 1", "select (select 1), exists (select 2) from a natural join b cross join c")
+		"insert into t values (default, 1) returning *", "select distinct 1", "declare \"C\" scroll cursor with hold for select 1",
+		"select (select 1), exists (select 2) from a natural join b cross join c")
 }
 
 // Parse trees from JSON equal those of the parser's protobuf encoding.
