@@ -13,33 +13,35 @@ const youngRuns = 32
 //
 // A sync.Pool that was used stays reachable for two collections, and with it the plan and all its buffers. If statements do not recur,
 // that is most of the live heap. So only a plan that has run often gets one.
-type idleRuns[T any] struct {
+type idleRuns struct {
 	pool  sync.Pool
 	ended atomic.Int32 // up to about youngRuns
 
 	mu   sync.Mutex
-	last weak.Pointer[T] // guarded by mu
+	last any // guarded by mu; nil or a weak.Pointer, whose type importers must not see: docs/contributing.md#build-time
 }
 
-// take returns an idle run, or nil.
-func (i *idleRuns[T]) take() *T {
+// takeRun returns an idle run, or nil.
+func takeRun[T any](i *idleRuns) *T {
 	if i.ended.Load() > youngRuns {
 		r, _ := i.pool.Get().(*T)
 		return r
 	}
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	r := i.last.Value()
-	i.last = weak.Pointer[T]{}
-	return r
+	last, _ := i.swapLast(nil).(weak.Pointer[T])
+	return last.Value()
 }
 
-func (i *idleRuns[T]) put(r *T) {
+func keepRun[T any](i *idleRuns, r *T) {
 	if i.ended.Load() > youngRuns || i.ended.Add(1) > youngRuns {
 		i.pool.Put(r)
 		return
 	}
+	i.swapLast(weak.Make(r))
+}
+
+func (i *idleRuns) swapLast(next any) (last any) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.last = weak.Make(r)
+	last, i.last = i.last, next
+	return last
 }

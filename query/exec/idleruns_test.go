@@ -9,15 +9,15 @@ import (
 )
 
 func TestPlanThatHasRunOnceDiesInOneCollection(t *testing.T) {
-	type plan struct{ idle idleRuns[[64]byte] }
+	type plan struct{ idle idleRuns }
 	p, r := new(plan), new([64]byte)
-	require.Nil(t, p.idle.take())
+	require.Nil(t, takeRun[[64]byte](&p.idle))
 	for range youngRuns / 2 {
-		p.idle.put(r)
-		require.Same(t, r, p.idle.take())
-		require.Nil(t, p.idle.take(), "a run has one user")
+		keepRun(&p.idle, r)
+		require.Same(t, r, takeRun[[64]byte](&p.idle))
+		require.Nil(t, takeRun[[64]byte](&p.idle), "a run has one user")
 	}
-	p.idle.put(r)
+	keepRun(&p.idle, r)
 	weakPlan, weakRun := weak.Make(p), weak.Make(r)
 	runtime.GC()
 	require.Nil(t, weakPlan.Value())

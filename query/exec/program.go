@@ -20,7 +20,7 @@ type Program struct {
 	kinds   []value.Kind // of the result columns
 	rels    []plan.Rel   // in the order of their compilation, which is that of Report
 	sizes   sizes
-	idle    idleRuns[run]
+	idle    idleRuns
 }
 
 // sizes counts the buffers that a run needs.
@@ -162,7 +162,7 @@ func reuse[T any](r *run, at int) *T {
 
 // newRun returns a run with the buffers of an earlier one, if there is any.
 func (p *Program) newRun() *run {
-	if r := p.idle.take(); r != nil {
+	if r := takeRun[run](&p.idle); r != nil {
 		return r
 	}
 	n := &p.sizes
@@ -214,7 +214,7 @@ func (p *Program) recycle(r *run) {
 		r.spares[i].inUse = false
 	}
 	*r = run{reusedBuffers: r.reusedBuffers}
-	p.idle.put(r)
+	keepRun(&p.idle, r)
 }
 
 // A nestedRun runs a program as part of another run.

@@ -19,7 +19,7 @@ type RowPlan struct {
 	rowShape
 	// pause is how many runs give up at once, after one has wasted its time.
 	pause atomic.Int32
-	idle  idleRuns[rowRun]
+	idle  idleRuns
 }
 
 // A rowShape is what a run of compiled operators needs.
@@ -156,7 +156,7 @@ func (p *RowPlan) Run(ctx context.Context, in *Input, source RowSource) ([][]val
 			return nil, ErrNeedsProgram
 		}
 	}
-	r := p.idle.take()
+	r := takeRun[rowRun](&p.idle)
 	if r == nil {
 		r = &rowRun{slots: make([]value.Value, p.slots), states: make([]rowState, p.states)}
 		r.input, r.meter, r.ownInput.Bucket, r.keepFunc = &r.ownInput, &r.built, -1, r.keep
@@ -240,6 +240,6 @@ func (p *RowPlan) recycle(r *rowRun) {
 	r.ownInput.Params, r.ownInput.Calls, r.ownInput.Variables = nil, nil, nil
 	r.ctx, r.poller, r.source, r.ranges, r.built = nil, interrupt.Poller{}, nil, nil, buildMeter{}
 	if !r.wide {
-		p.idle.put(r)
+		keepRun(&p.idle, r)
 	}
 }
