@@ -179,7 +179,8 @@ type gapDebt struct {
 func (d *gapDebt) noteMiss(key string, isAbsent bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.absent = d.absent[:0]; isAbsent {
+	d.absent = d.absent[:0]
+	if isAbsent {
 		d.absent = append(d.absent, key[:min(len(key), 128)]...)
 	}
 }

@@ -132,7 +132,8 @@ func (s *Leaseholder) acquireGaps(ctx context.Context, w *protocol.WriteRequest)
 		want = append(want, latch.Point(anchor, latch.Write))
 	}
 	guard, list, err := s.latchGaps(ctx, keys, false, latch.Write, want)
-	if s.gapPause.Store(0); !shortcut.GapLatches.Count(list != nil && err == nil) {
+	s.gapPause.Store(0)
+	if !shortcut.GapLatches.Count(list != nil && err == nil) {
 		s.gapPause.Store(gapPause)
 		return nil, err
 	}
