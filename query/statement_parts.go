@@ -7,6 +7,7 @@ import (
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+
 	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"

@@ -159,7 +159,7 @@ func (o *outbox) run() {
 		case <-o.t.ctx.Done():
 			return
 		}
-		if o.purpose == purposeData { // heartbeats and votes do not wait
+		if o.purpose == purposeData { // control messages do not wait
 			lingering.Wait(o.length)
 		}
 		for range senderYields {

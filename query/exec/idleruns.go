@@ -12,7 +12,7 @@ const youngRuns = 32
 // idleRuns keeps the ended runs of a plan, for their buffers. It is safe for concurrent use.
 //
 // A sync.Pool that was used stays reachable for two collections, and with it the plan and all its buffers. If statements do not recur,
-// that is most of the live heap. So only a plan that has run often gets one.
+// each collection marks these in vain. So only a plan that has run often gets one.
 type idleRuns struct {
 	pool  sync.Pool
 	ended atomic.Int32 // up to about youngRuns

@@ -16,7 +16,7 @@ func yields(p *linger.Policy, takes time.Duration, grow func(n int) int) (n int)
 		isFirst := true
 		p.Wait(func() int {
 			if !isFirst {
-				time.Sleep(takes) // the yield ends with this call
+				time.Sleep(takes) // in virtual time: Wait counts this call as a part of its yield
 				return grow(n)
 			}
 			isFirst = false
@@ -38,11 +38,11 @@ func TestPolicyLingersWhileBatchesGrow(t *testing.T) {
 		require.Greater(t, yields(&p, time.Millisecond, oneIn(1)), 950, "busy again")
 		require.Less(t, yields(&p, 3*time.Millisecond, oneIn(1)), 15, "another program keeps the CPU")
 		require.Zero(t, yields(&p, 3*time.Millisecond, oneIn(1)), "no time has passed since")
-		time.Sleep(time.Second) // the pause ends
+		time.Sleep(time.Second) // in virtual time, past the pause that follows a long yield
 		require.Greater(t, yields(&p, 0, oneIn(1)), 950, "that program has ended")
 		began := time.Now()
 		p.CPUTime = func() time.Duration { return time.Since(began) / 2 }
-		time.Sleep(time.Minute) // in which the process is busy
+		time.Sleep(time.Minute) // in virtual time, so that the next measurement finds a busy process
 		require.Equal(t, 1000, yields(&p, 3*time.Millisecond, oneIn(1)), "it waits for time slices anyway")
 		require.Less(t, yields(&p, 10*time.Millisecond, oneIn(1)), 15, "but not for so long")
 	})
