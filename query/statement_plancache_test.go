@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -213,7 +214,7 @@ func TestPlansForConstantsOfIndexes(t *testing.T) {
 
 // The parts of a statement whose WITH changes rows keep their plans, one for each number of rows. Those of another run must not show.
 func TestChangingWithQueriesKeepTheirPlans(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // not in parallel: the counter is that of the process
 		s := boot(t, 1, 0).Engines[0].Session()
 		defer s.Close(t.Context())
 		sqltest.RunEach(t, s, "create type mood as enum ('ok', 'sad')",
