@@ -66,8 +66,10 @@ func (st *statement) bind(ctx context.Context, c *compiled, n *pgquery.Node, lif
 	if err := refuseUnfilled(q.Tables); err != nil {
 		return nil, err
 	}
-	if st.embedded != nil {
+	if st.embedded != nil || st.kind == byWithClause {
 		q.KeepStoredForm()
+	}
+	if st.embedded != nil {
 		limitRows(q, st.embedded.RowLimit)
 	}
 	c.facts, c.needs = q.Facts, q.Needs
@@ -92,6 +94,10 @@ func (st *statement) bindTree(ctx context.Context, c *compiled, n *pgquery.Node,
 		c.schema = binder.ScopeOfBody(c.schema, st.session.calls.function)
 	}
 	switch {
+	case st.kind == byWithClause:
+		env := binder.EnvironmentOf(ctx)
+		env.IsWithQuery = true
+		ctx = binder.WithEnvironment(ctx, env)
 	case st.kind == byLockingClause:
 		c.command = "SELECT"
 		return binder.BindSubquery(ctx, c.schema, st.sql, n.GetSelectStmt(), params, st.returned...)

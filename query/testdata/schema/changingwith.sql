@@ -63,3 +63,24 @@ execute guarded('');
 execute guarded('a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11');
 execute guarded('wrong');
 deallocate guarded;
+-- A constant that must stay a literal does so in a query of WITH too, also when its plan is kept.
+create table spans (k int primary key, years interval year, minutes interval minute);
+with d as (insert into spans values (1, '2', '14') returning *) select k, years::text, minutes::text from d;
+with d as (insert into spans values (2, '3', '15') returning *) select k, years::text, minutes::text from d;
+with d as (update spans set years = '4' where k = 1 returning years) select years::text from d;
+with d as (insert into spans values (2) on conflict (k) do update set minutes = '7' returning minutes) select minutes::text from d;
+with d as (insert into spans values (3, '8', '9')) update spans set years = '6' where k = 2 returning k;
+select k, years::text, minutes::text from spans order by k;
+create table drawn (x bigint);
+create sequence draws;
+with d as (insert into drawn select nextval('draws') from generate_series(1, 2) order by nextval('draws') returning x) select array_agg(x) from d;
+with d as (insert into drawn select nextval('draws') from generate_series(1, 3) order by nextval('draws') returning x) select array_agg(x) from d;
+-- Later parts get an object's OID, and only the client gets its name.
+create table watched (k int primary key, rel regclass, typ regtype) partition by range (k);
+create table watched_low partition of watched for values from (0) to (100);
+create table seen (rel regclass, typ regtype);
+with d as (insert into watched values (1, 'spans', 'int4') returning rel, typ), e as (insert into seen select * from d)
+  select pg_typeof(rel)::text, rel = 'spans'::regclass, rel, typ from d;
+with d as (update watched set k = k + 1 returning tableoid::regclass t, array[typ] types) select t, t::oid = 'watched_low'::regclass::oid, types, pg_typeof(types)::text from d;
+with r as (select rel from seen limit 1), d as (delete from watched using r where watched.rel = r.rel returning k) select k, rel, pg_typeof(rel)::text from d, r;
+select * from seen;

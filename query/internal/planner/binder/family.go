@@ -26,6 +26,8 @@ type Environment struct {
 	Inserted *catalog.Table
 	// Security may be nil.
 	Security *Security
+	// IsWithQuery is true if the statement is a query of another statement's WITH clause, whose other parts get its rows.
+	IsWithQuery bool
 }
 
 type environmentKey struct{}

@@ -395,7 +395,11 @@ func (b *binder) bindReturning(c *Change, p *plan.Project, all []namedColumn, in
 		last.Columns = append(last.Columns, plan.Computed{ID: n.id, Expr: plan.ColumnRef(n.id, n.typ)})
 	}
 	for _, target := range targets {
-		e := b.outputForm(b.unknownAsText(target.expr))
+		e := b.unknownAsText(target.expr)
+		if !b.partial && !EnvironmentOf(b.ctx).IsWithQuery { // the other parts of a statement compute with an object's OID
+			e = b.objectName(e)
+		}
+		e = asField(e)
 		n := namedColumn{name: target.name, id: b.newID(), typ: e.Type, from: in.origin(target.expr)}
 		if target.expr.Type.Fixed {
 			n.typ = target.expr.Type

@@ -52,7 +52,9 @@ func (b *binder) bindModifyingCTE(w *pgquery.WithClause, i int, level withLevel)
 		}
 	}
 	b.needs, b.systemTables = append(b.needs, c.Rows.Needs...), append(b.systemTables, c.Rows.SystemTables...)
-	b.hasModifyingCTE, b.procedures = true, b.procedures || c.Rows.Procedures
+	b.hasModifyingCTE = true
+	b.procedures = b.procedures || c.Rows.Procedures
+	b.comparesParams = b.comparesParams || inner.comparesParams // the query's own plan gets the lifted constants of the statement
 	b.returned = append(slices.Clip(b.returned), SubqueryResult{Columns: c.Rows.Columns[len(c.Rows.Columns)-c.Returned:]})
 	w = ReplaceWithQuery(w, i, len(b.returned))
 	return w, w.Ctes[i].GetCommonTableExpr().Ctequery.GetSelectStmt(), nil
