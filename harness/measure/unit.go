@@ -61,6 +61,7 @@ var units = []Unit{
 	{"wakeups/op", "lower"},  // of threads
 	{"cpu-ratio", "lower"},   // of all nodes per operation, relative to theirs
 	{"wakeup-ratio", "lower"},
+	{"reference-busy", "lower"}, // share of the machine's CPUs that the clusters of three used
 	// Utilization of the machines in a model.
 	{"cpu-busy", "lower"},
 	{"disk-busy", "lower"},

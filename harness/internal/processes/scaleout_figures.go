@@ -1,6 +1,7 @@
 package processes
 
 import (
+	"runtime"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
@@ -64,6 +65,7 @@ func (s side) figures(reference side) figures {
 		values[validate.WakeupsUnit] = s.perOperation(s.increase(wakeupsMetric))
 		values[validate.WakeupRatioUnit] = values[validate.WakeupsUnit] / wakeups
 	}
+	values[validate.ReferenceUnit] = reference.coreShare() * reference.nodes() / float64(runtime.GOMAXPROCS(0))
 	values["busiest-cpu-ns/op"] = s.busiestNanos() / done
 	values[validate.EfficiencyUnit] = s.capacityPerNode() / reference.capacityPerNode()
 	values[validate.CallsUnit] = s.perOperation(s.increase(callsMetric)) / 2

@@ -1,6 +1,7 @@
 package processes
 
 import (
+	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -62,6 +63,7 @@ func TestBusiestNodeDecidesTheEfficiency(t *testing.T) {
 	require.InDelta(t, 1, hot[validate.CPURatioUnit], 1e-9)
 	costly := sideWith(2, 2, 2).figures(reference)
 	require.InDelta(t, 2, costly[validate.CPURatioUnit], 1e-9)
+	require.InDelta(t, 6/float64(runtime.GOMAXPROCS(0)), costly[validate.ReferenceUnit], 1e-9)
 	require.InDelta(t, 20, costly[validate.WakeupsUnit], 1e-9)
 	require.InDelta(t, 2, costly[validate.WakeupRatioUnit], 1e-9)
 }

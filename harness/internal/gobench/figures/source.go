@@ -105,9 +105,9 @@ func (s *source) Values(key string) (list []string) {
 	return list
 }
 
-// Baselines returns the table that phantom validate prints for the results. The baselines are beside their directory.
-func (s *source) Baselines() (string, error) {
-	return validate.Table(s.set, filepath.Join(filepath.Dir(s.path), "..", "baselines"))
+// Validation judges the results of phantom validate. The baselines are beside their directory.
+func (s *source) Validation() (*validate.Stored, error) {
+	return validate.JudgeStored(s.set, filepath.Join(filepath.Dir(s.path), "..", "baselines"))
 }
 
 // Key returns the value of a key in the name.

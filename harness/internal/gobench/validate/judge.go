@@ -3,7 +3,6 @@ package validate
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -13,7 +12,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
-	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -76,30 +74,6 @@ func byName(list []*baseline.Entry) map[string]*baseline.Entry {
 		entries[e.Name] = e
 	}
 	return entries
-}
-
-// Table returns the table of a standard validation with the default parameters, for its stored results and a directory of baselines.
-func Table(set *results.Set, baselines string) (string, error) {
-	entries, err := loadBaselines(baselines)
-	if err != nil {
-		return "", err
-	}
-	v := &validation{entries: entries, options: &options{mode: benchmode.Standard}, source: &runner.Side{}, names: map[benchmark]string{}}
-	for _, c := range criteria {
-		v.names[c.local] = c.local.name
-	}
-	if slices.ContainsFunc(set.Samples, func(s *results.Sample) bool { return s.Base == ProcessTransactions }) {
-		if v.processEntries, err = loadProcessBaselines(); err != nil {
-			return "", err
-		}
-		v.nameProcessCases()
-		if scaleOutOf(set) == nil { // the run is older than these rows
-			maps.DeleteFunc(v.names, func(b benchmark, _ string) bool { return b.isOfScaleOut() })
-		}
-	}
-	var text strings.Builder
-	(&record{Rows: v.judge(set)}).table().Write(&cli.Console{}, &text)
-	return text.String(), nil
 }
 
 // judge returns the rows of all criteria for a set of results.
@@ -181,7 +155,11 @@ func (v *validation) judgeEntry(name string, b benchmark, set *results.Set) (f b
 	default:
 		e.Package, e.Bench = b.importPath(), v.names[b]
 		isModel = b == scaling
-		f = worst(baseline.Judge([]*baseline.Entry{&e}, v.options.plan().withoutUnjudgedSizes(set)))
+		findings := baseline.Judge([]*baseline.Entry{&e}, v.options.plan().withoutUnjudgedSizes(set))
+		if b.isOfScaleOut() {
+			excuseCrowdedSizes(findings, set)
+		}
+		f = worst(findings)
 	}
 	if v.amend(&f, b); b.isOnProcesses() {
 		v.amendOnProcesses(&f, b, set)
@@ -207,10 +185,16 @@ var severity = []baseline.Verdict{baseline.Miss, baseline.Missing, baseline.Busy
 
 // worst returns the finding with the worst verdict, and among those the least margin. A baseline of all sizes of the
 // scaling study has a finding for each.
-func worst(list []baseline.Finding) baseline.Finding {
-	return slices.MinFunc(list, func(a, b baseline.Finding) int {
-		return cmp.Or(slices.Index(severity, a.Verdict)-slices.Index(severity, b.Verdict), cmp.Compare(a.Margin, b.Margin))
-	})
+func worst(list []baseline.Finding) baseline.Finding { return slices.MinFunc(list, compareSeverity) }
+
+func compareSeverity(a, b baseline.Finding) int {
+	rank := func(v baseline.Verdict) int {
+		if v == baseline.Noise { // a disturbed size with a good value must not hide a known miss
+			v = baseline.Known
+		}
+		return slices.Index(severity, v)
+	}
+	return cmp.Or(rank(a.Verdict)-rank(b.Verdict), cmp.Compare(a.Margin, b.Margin))
 }
 
 // setVerdict sets the record's exit status, and the sentence that explains it.

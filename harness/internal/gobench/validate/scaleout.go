@@ -26,6 +26,7 @@ const (
 	WakeupsUnit     = "wakeups/op"
 	CPURatioUnit    = "cpu-ratio"
 	WakeupRatioUnit = "wakeup-ratio"
+	ReferenceUnit   = "reference-busy"
 )
 
 // Tables says how the tables of a case are sharded.
@@ -128,6 +129,24 @@ func (p ScaleOutPlan) criteria() (all []criterion) {
 }
 
 func (b benchmark) isOfScaleOut() bool { return b.function() == ProcessScaleOut }
+
+// crowdedShare is the share of the CPUs from which the reference leaves no room for an equal cluster and the clients. Calls then take
+// long enough to start the failure detection, whose heartbeats load the meta group's leader, and only in the large cluster.
+const crowdedShare = 0.3
+
+// excuseCrowdedSizes turns the misses of sizes that the machine was too slow for into Busy. The cluster's own CPU time excuses nothing.
+func excuseCrowdedSizes(findings []baseline.Finding, set *results.Set) {
+	for i := range findings {
+		f := &findings[i]
+		for _, r := range set.Rows() {
+			if share := r.Median(ReferenceUnit); r.Name == f.Row && f.Verdict == baseline.Miss && share >= crowdedShare {
+				_, nodes, _ := strings.Cut(f.Row, "/nodes=")
+				f.Verdict = baseline.Busy
+				f.Note = fmt.Sprintf("with %s nodes the reference alone took %s of the CPUs: measure on a faster machine", nodes, percent(share))
+			}
+		}
+	}
+}
 
 // amendScaleOut explains a miss, and withdraws any other verdict if the measurements did not reach their end.
 func (v *validation) amendScaleOut(f *baseline.Finding, set *results.Set) {

@@ -33,13 +33,15 @@ func (f *fakeCluster) writeScaleOut(w *strings.Builder, p *ProcessPlan) {
 }
 
 func TestEachSizeOfTheScaleOutIsJudged(t *testing.T) {
-	statuses := map[baseline.Verdict]int{baseline.Miss: cli.StatusMiss, baseline.Noise: cli.StatusMissing, baseline.Known: cli.StatusMissing}
+	statuses := map[baseline.Verdict]int{baseline.Miss: cli.StatusMiss, baseline.Noise: cli.StatusMissing, baseline.Known: cli.StatusMissing, baseline.Busy: cli.StatusMissing}
 	for _, c := range []struct {
 		line, figures, row string
 		verdict            baseline.Verdict
 	}{
 		{"hashed/mix=transfers/nodes=12", "0.86 efficiency 0 node-loss 0 load-cv", "hashed-transfers-linear", baseline.Known},
 		{"default/mix=reads/nodes=25", "0.69 efficiency 0 node-loss 0 load-cv", "default-reads-linear", baseline.Miss},
+		{"default/mix=reads/nodes=50", "0.5 efficiency 0 node-loss 0 load-cv 0.29 reference-busy", "default-reads-linear", baseline.Miss},
+		{"default/mix=reads/nodes=50", "0.5 efficiency 0 node-loss 0 load-cv 0.35 reference-busy", "default-reads-linear", baseline.Busy},
 		{"hashed/mix=reads/nodes=6", "1 efficiency 0.11 node-loss 0 load-cv", "hashed-reads-loss", baseline.Miss},
 		{"default/mix=reads/nodes=50", "1 efficiency 0 node-loss 0.21 load-cv", "default-reads-variance", baseline.Miss},
 		{"default/mix=transfers/nodes=25", "1 efficiency 0 node-loss 0 load-cv 2 elections", "default-transfers-linear", baseline.Noise},
@@ -54,6 +56,23 @@ func TestEachSizeOfTheScaleOutIsJudged(t *testing.T) {
 		require.Equal(t, statuses[c.verdict], o.record(t).Status, c.line)
 		require.Len(t, o.record(t).ScaleOut, 30)
 	}
+}
+
+func TestDisturbedSizeHidesNoLowerEfficiency(t *testing.T) {
+	const name = ProcessScaleOut + "/tables=hashed/mix=transfers/nodes="
+	f := newFakeCluster()
+	f.scaleOut = map[string]string{name + "3": "0.93 efficiency 0 node-loss 0 load-cv 4 elections", name + "12": "0.81 efficiency 0 node-loss 0 load-cv"}
+	_, rows := f.validate(t, "--only", "scaling")
+	require.Equal(t, name+"12", rows["scale-out-hashed-transfers-linear"].Benchmark)
+	require.Equal(t, baseline.Known, rows["scale-out-hashed-transfers-linear"].Verdict)
+}
+
+func TestCrowdedSizeExcusesNoOtherMiss(t *testing.T) {
+	const name = ProcessScaleOut + "/tables=hashed/mix=transfers/nodes="
+	f := newFakeCluster()
+	f.scaleOut = map[string]string{name + "12": "0.6 efficiency 0 node-loss 0 load-cv", name + "50": "0.5 efficiency 0 node-loss 0 load-cv 0.4 reference-busy"}
+	_, rows := f.validate(t, "--only", "scaling")
+	require.Equal(t, baseline.Miss, rows["scale-out-hashed-transfers-linear"].Verdict)
 }
 
 // The sizes before a failure would pass.
