@@ -81,7 +81,7 @@
 //
 // # Imports
 //
-// This package and its subpackages, except target, scale and the commands that run nodes, import no other part of the
-// project. A system is passed in as functions, so that the tests of every layer can use the
+// This package and its subpackages, except target, scale and those that run, copy or simulate a database, import no
+// other part of the project. A system is passed in as functions, so that the tests of every layer can use the
 // harness without compiling the layers above.
 package harness

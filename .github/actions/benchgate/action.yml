@@ -54,7 +54,7 @@ inputs:
   migrations:
     description: >-
       With database, the directories of migrations, as git pathspecs. The migrations that the change adds to them are judged
-      (docs/benchmarking/migration-files.md).
+      (docs/reference/tools/migration-files.md).
   migrate:
     description: >-
       With database, the command that migrates a copy instead, such as bin/rails db:migrate. It runs if anything in migrations has
@@ -66,7 +66,7 @@ inputs:
   migrate-unconfined:
     description: >-
       With migrate, "true" lets the command connect anywhere, also to the database if its files have the address. Only Linux can do
-      without (docs/benchmarking/migration-commands.md).
+      without (docs/reference/tools/migration-commands.md).
     default: 'false'
   clones:
     description: With database, the addresses of disposable clones that are used instead of copies, one a line.

@@ -23,7 +23,7 @@ const (
 )
 
 // docs is the page that shows the harness to other projects.
-var docs, _ = filepath.Abs("../../../docs/benchmarking/benchmarks.md")
+var docs, _ = filepath.Abs("../../../docs/reference/tools/benchmarks.md")
 
 // tracked returns the files of the module, by their names below its root: all but those of modules inside it.
 func tracked(t *testing.T) (root string, names []string) {

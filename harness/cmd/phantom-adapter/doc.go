@@ -6,7 +6,7 @@
 //	phantom-adapter redis://db1:6379
 //
 // The adapter prints the address of a Unix socket, and answers simple queries of PostgreSQL's protocol there. It exits when its
-// standard input ends, and removes a server that it has started. So a workload is written once, in SQL. docs/benchmarking/versus.md#adapters has the contract,
+// standard input ends, and removes a server that it has started. So a workload is written once, in SQL. docs/reference/tools/versus.md#adapters has the contract,
 // for adapters of other systems.
 //
 // The command is a module of its own, so that users of PhantomDB do not depend on the clients of these systems.

@@ -51,6 +51,16 @@ func TestCheckStoredResultsOf050(t *testing.T) {
 	require.Equal(t, []string{"2", "2", "lower(integer)"}, foundBy(t, at["sql"], blocks(t, "upgrade.md", "Rows up to 0.5.0", "sql")[0]))
 }
 
+func TestConvertHashedTables(t *testing.T) {
+	t.Parallel()
+	at, _ := serving(t)
+	answerOf(t, at["sql"], "create table hashed (id int primary key) shard by hash (id); create table ordered (id int primary key)")
+	list, convert, _ := strings.Cut(blocks(t, "upgrade.md", "Converting hashed tables", "sql")[0], ";")
+	require.Equal(t, []string{"hashed"}, foundBy(t, at["sql"], list))
+	answerOf(t, at["sql"], convert)
+	require.Equal(t, "default: range", answerOf(t, at["sql"], "select phantom_sharding('hashed')"))
+}
+
 // foundBy returns the values that each of some queries of one column finds.
 func foundBy(t *testing.T, address, queries string) (found []string) {
 	t.Helper()

@@ -52,6 +52,19 @@ func TestIndexListsAllPages(t *testing.T) {
 	}
 }
 
+// A reader finds the same parts in the guide of each command.
+func TestGuidesHaveFourParts(t *testing.T) {
+	results, part := []string{"accuracy.md", "performance.md", "scalability.md"}, regexp.MustCompile(`(?m)^## [^\r\n]*`)
+	seen := 0
+	for _, page := range manualPages(t) {
+		if path.Dir(page) == "docs/benchmarking" && !slices.Contains(results, path.Base(page)) {
+			seen++
+			require.Equal(t, []string{"## Run it", "## Output", "## Reading the output", "## Next steps"}, part.FindAllString(prose(t, page), -1), page)
+		}
+	}
+	require.Greater(t, seen, 10)
+}
+
 // Pages and headings that comments, messages, scripts and workflows name exist.
 func TestSourcesNameExistingPages(t *testing.T) {
 	names, err := exec.Command("git", "ls-files", "-z").Output()

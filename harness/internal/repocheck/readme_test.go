@@ -14,7 +14,7 @@ const (
 	firstScreen = 30
 )
 
-// The README leads with the validation suite, and comes to the database last.
+// The README leads with a verdict and the validation suite, and comes to the database last.
 func TestReadmeOrder(t *testing.T) {
 	text := strings.ReplaceAll(read(t, readme), "\r\n", "\n")
 	opening, _, _ := strings.Cut(strings.TrimPrefix(text, "# PhantomDB\n\n"), "\n\n")
@@ -22,14 +22,14 @@ func TestReadmeOrder(t *testing.T) {
 
 	last := 0
 	for i, landmark := range []string{
-		`go tool phantom validate`, `go test \./\.\.\.`,
+		`regress `, `go tool phantom validate`, `go test \./\.\.\.`,
 		`go test -run='\^\$' -bench=`, `go tool benchstat old\.txt new\.txt`, `go test -run='\^\$' -bench=\. \./\.\.\.`,
-		`measured +baseline +margin +verdict`, `## Pull requests`, `## The nightly job`, `## The database`, `go tool phantom serve`,
+		`\| package \| benchmark \| baseline `, `## Pull requests`, `## The nightly job`, `## For any PostgreSQL`, `## The database`, `go tool phantom serve`,
 	} {
 		at := regexp.MustCompile(`(?m)^ *` + landmark).FindStringIndex(text)
 		require.NotNil(t, at, "no line begins with %s", landmark)
 		require.Greater(t, at[0], last, "%s comes too early", landmark)
-		if last = at[0]; i < 4 {
+		if last = at[0]; i < 5 {
 			require.Less(t, strings.Count(text[:last], "\n"), firstScreen, "%s is not on the first screen", landmark)
 		}
 	}

@@ -1,4 +1,4 @@
-# Idle pods for phantom validate and phantom load, each on its own machine: see docs/benchmarking/hosts.md.
+# Idle pods for phantom validate and phantom load, each on its own machine: see docs/reference/tools/hosts.md.
 #
 #   kubectl apply -f agents.yaml
 #   kubectl rollout status statefulset/phantom-agent

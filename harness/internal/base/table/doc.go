@@ -2,7 +2,7 @@
 // Prometheus and CloudWatch.
 //
 // Parse finds the separator, the header and the column of times in a text, and leaves the meaning of the other columns to the caller.
-// ReadSeries goes on to split a table into series. docs/benchmarking/plan.md lists the accepted forms.
+// ReadSeries goes on to split a table into series. docs/reference/tools/plan.md lists the accepted forms.
 //
 // # Promises
 //

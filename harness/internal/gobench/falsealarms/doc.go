@@ -1,7 +1,7 @@
 // Package falsealarms measures the false alarm rate and the power of regression detectors against a known truth: runs
 // of one binary stand for two versions, one of which is slowed by a known factor.
 //
-// It has tests only. Three print the tables of docs/benchmarking/gate-method.md#false-alarms and check that page:
+// It has tests only. Three print the tables of docs/benchmarking/accuracy.md#false-alarms and check that page:
 //
 //	go test -run=FalseAlarms -v ./harness/internal/gobench/falsealarms
 //

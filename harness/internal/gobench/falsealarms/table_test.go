@@ -18,7 +18,7 @@ import (
 var seed = flag.Uint64("seed", 1, "`seed` of the order of versions in the pairs of the gate")
 
 const (
-	page = "../../../../docs/benchmarking/gate-method.md"
+	page = "../../../../docs/benchmarking/accuracy.md"
 	// comparisons is how many there are of each size of a change.
 	comparisons = 200
 )

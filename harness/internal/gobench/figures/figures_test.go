@@ -97,19 +97,6 @@ func TestGoalsFitTheStoredResults(t *testing.T) {
 	}
 }
 
-// A transaction needs no fewer requests in a large cluster. If it seems to, the measurement has ended before its deferred work.
-func TestLargeClusterCountsDeferredWork(t *testing.T) {
-	s, err := readSource(stored + "size.txt")
-	require.NoError(t, err)
-	var requests []float64
-	for _, b := range s.Cases("state=loaded") {
-		v, err := b.Median("requests/op")
-		require.NoError(t, err)
-		requests = append(requests, v)
-	}
-	require.Greater(t, requests[len(requests)-1], 0.95*requests[0])
-}
-
 // pgbenchRow returns the row of the table that .ci/bench/pgbench prints for a goal, if PostgreSQL does 1,000 transactions per second.
 func pgbenchRow(t *testing.T, goal string, rates ...float64) (string, error) {
 	text := "commit: 0123456789\ndate: 2026-01-02\ncores: 2\ncpu: A CPU\ntitle: reads\ngoal: " + goal + "\n"

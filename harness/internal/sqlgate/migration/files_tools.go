@@ -29,7 +29,7 @@ const (
 	byPlan
 )
 
-// A tool has the default conventions of a migration tool. docs/benchmarking/migration-files.md shows them.
+// A tool has the default conventions of a migration tool. docs/reference/tools/migration-files.md shows them.
 type tool struct {
 	name string
 

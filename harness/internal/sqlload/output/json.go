@@ -16,7 +16,7 @@ import (
 // jsonSchema is the version of the JSON output. It rises when the meaning of a key changes.
 const jsonSchema = 1
 
-// A jsonRun is the output of --json. docs/benchmarking/load.md#output-files describes it.
+// A jsonRun is the output of --json. docs/reference/tools/load.md#output-files describes it.
 type jsonRun struct {
 	Schema       int                  `json:"schema"`
 	Status       int                  `json:"exit_status"`

@@ -292,7 +292,7 @@ func TestShardByWorksWhereverDDLDoes(t *testing.T) {
 		_, err := s.Run(t.Context(), "create table e as select * from t shard by hash (a)")
 		require.ErrorContains(t, err, "has no primary key")
 
-		manual, err := os.ReadFile("../../../../docs/concepts/sharding.md")
+		manual, err := os.ReadFile("../../../../docs/operating/upgrade.md")
 		require.NoError(t, err)
 		sqltest.RunEach(t, s, "create view v as select 1", string(regexp.MustCompile(`(?s)do \$\$.*?end \$\$`).Find(manual)))
 		play(t, s, []step{
