@@ -42,13 +42,13 @@ over the '--config' file.
 |---|---|
 | 'PGUSER', 'PGPASSWORD', 'PGHOSTADDR' and the other variables of libpq | defaults for SQL addresses |
 | 'PGDATABASE', 'PGBENCH_RANDOM_SEED' | defaults for 'load --pgbench', as for pgbench |
-| 'FLYWAY_POSTGRESQL_TRANSACTIONAL_LOCK' | tells 'versus' how [Flyway holds its lock](../benchmarking/migration-files.md#flyway) |
+| 'FLYWAY_POSTGRESQL_TRANSACTIONAL_LOCK' | tells 'versus' how [Flyway holds its lock](tools/migration-files.md#flyway) |
 | 'GOMEMLIMIT' | replaces the limit that 'serve' derives from '--memory' for the Go runtime |
 | 'GOMAXPROCS' | replaces the number of threads on which 'serve' runs Go code: one more than the CPUs, or its CPU quota |
 | 'GOGC' | replaces the higher value of 'serve' for a small heap, and the lower one with which large results files are compared |
 | 'GODEBUG' | 'gate' passes it on, and adds 'gcstoptheworld=1' where it measures memory |
 | 'PHANTOM_SSH', 'PHANTOM_KUBECTL' | the programs, with their flags, that reach [other machines](../benchmarking/hosts.md) |
-| 'PHANTOM_BINARIES' | a directory or URL with the [binaries for other machines](../benchmarking/hosts.md#the-binary) |
+| 'PHANTOM_BINARIES' | a directory or URL with the [binaries for other machines](tools/hosts.md#the-binary) |
 | 'SSH_CONNECTION' | tells an agent the address of its host |
 | 'NO_COLOR' | if set, output has no colours |
 | 'TERM' | 'dumb' turns off colours and the live progress line |

@@ -53,7 +53,7 @@ func TestCheckStoredResultsOf050(t *testing.T) {
 
 func TestConvertHashedTables(t *testing.T) {
 	t.Parallel()
-	at, _ := serving(t)
+	at, _ := serving(t, "--buckets", "0")
 	answerOf(t, at["sql"], "create table hashed (id int primary key) shard by hash (id); create table ordered (id int primary key)")
 	list, convert, _ := strings.Cut(blocks(t, "upgrade.md", "Converting hashed tables", "sql")[0], ";")
 	require.Equal(t, []string{"hashed"}, foundBy(t, at["sql"], list))
