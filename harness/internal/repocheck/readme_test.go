@@ -29,7 +29,8 @@ func TestReadmeOrder(t *testing.T) {
 		at := regexp.MustCompile(`(?m)^ *` + landmark).FindStringIndex(text)
 		require.NotNil(t, at, "no line begins with %s", landmark)
 		require.Greater(t, at[0], last, "%s comes too early", landmark)
-		if last = at[0]; i < 5 {
+		last = at[0]
+		if i < 5 {
 			require.Less(t, strings.Count(text[:last], "\n"), firstScreen, "%s is not on the first screen", landmark)
 		}
 	}
