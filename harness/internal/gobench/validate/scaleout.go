@@ -130,17 +130,20 @@ func (p ScaleOutPlan) criteria() (all []criterion) {
 
 func (b benchmark) isOfScaleOut() bool { return b.function() == ProcessScaleOut }
 
-// crowdedShare is the share of the CPUs from which the reference leaves no room for an equal cluster and the clients. Calls then take
-// long enough to start the failure detection, whose heartbeats load the meta group's leader, and only in the large cluster.
+// crowdedShare is the share of the CPUs from which the reference leaves too little room for an equal cluster and the clients.
 const crowdedShare = 0.3
 
-// excuseCrowdedSizes turns the misses of sizes that the machine was too slow for into Busy. The cluster's own CPU time excuses nothing.
+// excuseCrowdedSizes turns the misses of sizes that the machine was too slow for into Busy. The cluster's own CPU time excuses nothing,
+// and as in package baseline a busy machine does not excuse failed operations.
 func excuseCrowdedSizes(findings []baseline.Finding, set *results.Set) {
-	for i := range findings {
-		f := &findings[i]
-		for _, r := range set.Rows() {
-			if share := r.Median(ReferenceUnit); r.Name == f.Row && f.Verdict == baseline.Miss && share >= crowdedShare {
-				_, nodes, _ := strings.Cut(f.Row, "/nodes=")
+	for _, r := range set.Rows() {
+		share := r.Median(ReferenceUnit)
+		if share < crowdedShare || r.Median("errors/op") > 0 {
+			continue
+		}
+		_, nodes, _ := strings.Cut(r.Name, "/nodes=")
+		for i := range findings {
+			if f := &findings[i]; f.Row == r.Name && f.Verdict == baseline.Miss {
 				f.Verdict = baseline.Busy
 				f.Note = fmt.Sprintf("with %s nodes the reference alone took %s of the CPUs: measure on a faster machine", nodes, percent(share))
 			}
