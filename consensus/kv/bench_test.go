@@ -72,8 +72,12 @@ func BenchmarkApply(b *testing.B) {
 	if harness.Full() {
 		keys = append(keys, 100_000)
 	}
+	sizes := []int{128, 1024}
+	if harness.Quick() {
+		sizes = sizes[:1]
+	}
 	for _, keys := range keys {
-		for _, size := range harness.Axis("size", 128, 1024) {
+		for _, size := range harness.Axis("size", sizes...) {
 			b.Run(harness.Name("keys", keys, "size", size), func(b *testing.B) {
 				a := loadedMachine(b, keys, size)
 				harness.Micro(b, a.apply)

@@ -100,13 +100,21 @@ func removeLog(b *testing.B, l *raftlog.Log, writers ...*groupWriter) {
 	require.NoError(b, l.Close())
 }
 
+// entrySizes returns the sizes of entries to measure. The quick mode has large entries in the benchmarks of Propose.
+func entrySizes() []int {
+	if harness.Quick() {
+		return []int{128}
+	}
+	return []int{128, 8192}
+}
+
 // BenchmarkAppend measures the cost of durability per entry for growing batches. An operation is a
 // batch.
 //
 //	go test -run='^$' -bench=Append/ -count=10 ./consensus/raftlog
 func BenchmarkAppend(b *testing.B) {
 	newLog := grownLogs(b)
-	for _, size := range []int{128, 8192} {
+	for _, size := range entrySizes() {
 		for _, batch := range harness.Points([]int{1, 256}, []int{1, 16, 256}) {
 			b.Run(harness.Name("disk", harness.DiskLabel("sync"), "batch", batch, "size", size), func(b *testing.B) {
 				d, l := newLog(b)
@@ -177,7 +185,7 @@ func BenchmarkOpen(b *testing.B) {
 	if harness.Quick() {
 		total = 128 << 20
 	}
-	for _, size := range []int{128, 8192} {
+	for _, size := range entrySizes() {
 		b.Run(harness.Name("size", size), func(b *testing.B) {
 			dir := harness.Dir(b)
 			d := open(b, vfs.Default, dir, raftlog.Options{})

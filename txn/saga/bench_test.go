@@ -126,7 +126,10 @@ func BenchmarkSaga(b *testing.B) {
 		fail   string
 		shards int
 	}
-	few := []point{{3, "none", 1}, {3, "none", 3}, {3, "middle", 3}, {3, "last", 3}, {10, "none", 3}}
+	few := []point{{3, "none", 1}, {3, "none", 3}, {3, "middle", 3}, {3, "last", 3}}
+	if !harness.Quick() {
+		few = append(few, point{10, "none", 3})
+	}
 	for _, p := range harness.Points(few, append(few, point{3, "last", 1}, point{10, "none", 1})) {
 		b.Run(harness.Name("steps", p.steps, "fail", p.fail, "shards", p.shards, "disk", "none", "net", "sim", "nodes", benchNodes, "clients", 64), func(b *testing.B) {
 			fail := map[string]int{"none": -1, "middle": p.steps / 2, "last": p.steps - 1}[p.fail]
