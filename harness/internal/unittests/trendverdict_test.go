@@ -50,16 +50,26 @@ func TestTrendVerdictFindingsShareACommit(t *testing.T) {
 		s.Points[i].Commit = fmt.Sprint("c", i)
 	}
 	change := func(id, name string, state history.State, good, bad int) history.Change {
-		return history.Change{ID: "t" + id, Key: history.Key{Benchmark: name}, State: state, Worse: state != history.StateImproved, Good: fmt.Sprint("c", good), Bad: fmt.Sprint("c", bad)}
+		return history.Change{
+			ID: "t" + id, Key: history.Key{Benchmark: name}, State: state, Worse: state != history.StateImproved,
+			Good: fmt.Sprint("c", good), Bad: fmt.Sprint("c", bad), From: fmt.Sprint("run", bad),
+		}
+	}
+	driftFrom := func(id, name string, run int) history.Change {
+		c := change(id, name, history.StateDrift, 0, 29)
+		c.From = fmt.Sprint("run", run)
+		return c
 	}
 	trend := &history.Trend{Series: []*history.Series{s}, Changes: []history.Change{
 		change("1", "Get", history.StateRegressed, 8, 13), // it overlaps 2 and 3, and must not join them
 		change("2", "Put", history.StateRegressed, 9, 10),
 		change("3", "Get", history.StateRegressed, 10, 11),
-		change("4", "Put", history.StateDrift, 0, 29),
+		driftFrom("4", "Put", 5),
 		change("5", "Scan", trendverdict.StateSuspect, 9, 10),
 		change("6", "Sync", history.StateImproved, 9, 10),
 		change("7", "Put", history.StateMachine, 9, 10),
+		driftFrom("8", "Put", 10),    // the step of 2, in a noisy unit
+		driftFrom("9", "Delete", 10), // no step of this benchmark explains it
 	}}
 	var groups []string
 	for _, f := range trendverdict.Findings(trend) {
@@ -69,7 +79,7 @@ func TestTrendVerdictFindingsShareACommit(t *testing.T) {
 		}
 		groups = append(groups, group)
 	}
-	require.Equal(t, []string{"g2: t2 t5", "g3: t3 t1", "t4: t4", "t6: t6", "t7: t7"}, groups)
+	require.Equal(t, []string{"g2: t2 t8 t5", "g3: t3 t1", "g4: t4 t9", "t6: t6", "t7: t7"}, groups)
 }
 
 func TestTrendVerdictSpikeInTheLatestRunIsNamed(t *testing.T) {

@@ -93,7 +93,7 @@ func Findings(t *history.Trend) []Finding {
 			isSameKind := areAlike(lead, c)
 			// What else moves in a benchmark that has regressed is a symptom, even if it looks like an improvement.
 			isSymptom := isOpen(lead) && (c.State == history.StateImproved || c.State == history.StateChanged)
-			if !isSameKind && !isSymptom {
+			if !isSameKind && !isSymptom && !f.explainsDrift(c) {
 				continue
 			}
 			if slices.ContainsFunc(f.Changes, func(o history.Change) bool { return benchmarkOf(&o) == benchmarkOf(c) }) {
@@ -121,6 +121,14 @@ func Findings(t *history.Trend) []Finding {
 		}
 	}
 	return sorted
+}
+
+// explainsDrift reports whether c is a drift for the worse that begins in the same run as a step of its benchmark in f. If the machine
+// slows down too, a step in a noisy unit fits a line.
+func (f Finding) explainsDrift(c *history.Change) bool {
+	return c.State == history.StateDrift && c.Worse && slices.ContainsFunc(f.Changes, func(step history.Change) bool {
+		return step.State == history.StateRegressed && step.From == c.From && benchmarkOf(&step) == benchmarkOf(c)
+	})
 }
 
 // commitPositions numbers the commits by their first runs. An annotation can name a commit that no series has any more.
