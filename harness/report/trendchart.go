@@ -131,7 +131,7 @@ func dateTicks(points []history.Point, scale chartScale) (ticks []axisTick) {
 		ticks = append(ticks, axisTick{scale.x(float64(i)), points[i].Time.Format(layout), anchor})
 	}
 	add(0, "start")
-	if last > 3 {
+	if last > 3 && layout == time.DateOnly { // three labels with times would overlap
 		add(last/2, "middle")
 	}
 	if last > 0 {
