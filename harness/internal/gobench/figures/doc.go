@@ -12,5 +12,6 @@
 //	<!-- figures FILE NAME -->
 //	<!-- end -->
 //
-// A test fails if the text between the marks differs from that of the template, and rewrites it with -rewrite.
+// A test fails if the text between the marks differs from that of the template, and rewrites it with -rewrite. Others fail if the results are
+// older than the latest release, or if a file of testdata/pictures is not of their run.
 package main

@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
@@ -41,28 +44,78 @@ func TestPagesShowTheStoredResults(t *testing.T) {
 		clitest.Page(t, page, marked.ReplaceAllStringFunc(string(text), func(old string) string {
 			m, table := marked.FindStringSubmatch(old), new(strings.Builder)
 			require.NoError(t, render(table, stored+m[2]+".md", m[3], stored+m[2]+".txt"), page)
-			shown[m[2]+".txt"] = true
+			shown[m[2]] = true
 			return m[1] + "\n" + strings.TrimSpace(table.String()) + "\n\n" + m[4]
 		}))
 	}
-	files, err := fs.Glob(os.DirFS(stored), "*.txt")
-	require.NoError(t, err)
-	for _, file := range files {
-		require.True(t, shown[file], "no page shows %s", file)
-		s, err := readSource(stored + file)
-		require.NoError(t, err)
-		_, err = s.Stamp()
-		require.NoError(t, err, file)
+	for name, s := range storedResults(t) {
+		require.True(t, shown[name], "no page shows %s", name)
+		_, err := s.Stamp()
+		require.NoError(t, err, name)
 	}
 }
 
-func TestPictureIsOfTheStoredRun(t *testing.T) {
-	picture, err := os.ReadFile(root + "/testdata/report.png")
+// storedResults returns the files of testdata/figures by the names that .ci/bench/figures takes.
+func storedResults(t *testing.T) map[string]*source {
+	files, err := fs.Glob(os.DirFS(stored), "*.txt")
 	require.NoError(t, err)
-	require.LessOrEqual(t, len(picture), 300_000, "the README must load on slow connections too")
-	s, err := readSource(stored + "validate.txt")
+	require.NotEmpty(t, files)
+	sources := map[string]*source{}
+	for _, file := range files {
+		sources[strings.TrimSuffix(file, ".txt")], err = readSource(stored + file)
+		require.NoError(t, err)
+	}
+	return sources
+}
+
+// Some file of results has the hash of each picture, so a page's table and its picture are of one run.
+func TestPicturesAreOfTheStoredRuns(t *testing.T) {
+	want, got := map[string]string{}, map[string]string{}
+	for _, s := range storedResults(t) {
+		for key, hash := range s.cases[0].Config {
+			if name, isPicture := strings.CutPrefix(key, "picture-"); isPicture {
+				want[name+".png"] = hash
+			}
+		}
+	}
+	files, err := os.ReadDir(root + "/testdata/pictures")
 	require.NoError(t, err)
-	require.Equal(t, fmt.Sprintf("%x", sha256.Sum256(picture)), s.cases[0].Config["picture"], "the README's table and picture are of different runs: run .ci/bench/figures validate")
+	for _, file := range files {
+		picture, err := os.ReadFile(root + "/testdata/pictures/" + file.Name())
+		require.NoError(t, err)
+		require.LessOrEqual(t, len(picture), 300_000, "%s must load on slow connections too", file.Name())
+		got[file.Name()] = fmt.Sprintf("%x", sha256.Sum256(picture))
+	}
+	require.Equal(t, want, got, "run .ci/bench/figures")
+}
+
+func TestNoResultsAreOlderThanTheLatestRelease(t *testing.T) {
+	text, err := os.ReadFile(root + "/.ci/compat/releases.txt")
+	require.NoError(t, err)
+	releases := regexp.MustCompile(`(?m)^(\d\S*) (\w+)`).FindAllStringSubmatch(string(text), -1)
+	require.NotEmpty(t, releases)
+	version, commit := releases[len(releases)-1][1], releases[len(releases)-1][2]
+	out, err := exec.CommandContext(t.Context(), "git", "show", "-s", "--format=%cI", commit).Output()
+	if err != nil {
+		t.Skip("the date of a release needs the repository's history")
+	}
+	released, err := time.Parse(time.RFC3339, strings.TrimSpace(string(out)))
+	require.NoError(t, err)
+	for name, s := range storedResults(t) {
+		assert.GreaterOrEqual(t, s.cases[0].Config["date"], released.UTC().Format(time.DateOnly), "older than release %s: run .ci/bench/figures %s", version, name)
+	}
+}
+
+func TestPrintedSelectsComments(t *testing.T) {
+	s := &source{path: "a.txt", text: "# verdict  effect\r\n#\n# regress  +3 %\nBenchmarkA 1 1 ns/op\n#   indented\n# \n"}
+	text, err := s.Printed("")
+	require.NoError(t, err)
+	require.Equal(t, "verdict  effect\n\nregress  +3 %\n  indented", text)
+	text, err = s.Printed("^regress|ns/op")
+	require.NoError(t, err)
+	require.Equal(t, "regress  +3 %", text)
+	_, err = s.Printed("improve")
+	require.ErrorContains(t, err, "no comment matches")
 }
 
 // The gate measures no rates, so the stored results say which limits are met. A bound that outlives its miss would hide a regression.

@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +23,7 @@ import (
 // A source is a file of results. Templates call its methods, which fail for a figure that the file lacks.
 type source struct {
 	path   string
+	text   string
 	set    *results.Set
 	cases  []*benchmark // in the order of the file
 	missed bool
@@ -50,7 +52,7 @@ func readSource(path string) (*source, error) {
 			configs[line.Name.String()] = config
 		}
 	}
-	s := &source{path: path, set: results.Read(path, bytes.NewReader(text))}
+	s := &source{path: path, text: string(text), set: results.Read(path, bytes.NewReader(text))}
 	for _, row := range s.set.Rows() {
 		s.cases = append(s.cases, &benchmark{row.Name, configs[row.Samples[0].Printed()], row.Samples, s})
 	}
@@ -69,6 +71,26 @@ func (s *source) Stamp() (string, error) {
 		}
 	}
 	return fmt.Sprintf("Measured at commit %.8s on %s, on %s cores (%s).", first["commit"], first["date"], first["cores"], first["cpu"]), nil
+}
+
+// Printed returns those lines of the measuring command's output that match a regular expression. The file has them as comments.
+func (s *source) Printed(pattern string) (string, error) {
+	wanted, err := regexp.Compile(pattern)
+	if err != nil {
+		return "", err
+	}
+	var lines []string
+	for line := range strings.Lines(s.text) {
+		line, isComment := strings.CutPrefix(strings.TrimRight(line, " \r\n"), "#")
+		if line = strings.TrimPrefix(line, " "); isComment && wanted.MatchString(line) {
+			lines = append(lines, line)
+		}
+	}
+	text := strings.Trim(strings.Join(lines, "\n"), "\n")
+	if text == "" {
+		return "", fmt.Errorf("%s: no comment matches %q: expected the output of a command", s.path, pattern)
+	}
+	return text, nil
 }
 
 // Cases returns the benchmarks whose names have all of some parts, such as Pgbench and server=phantomdb.
