@@ -6,16 +6,18 @@
 picture() {
 	local png=$PWD/testdata/pictures/$1.png
 	find_browser >&2
+	rm -f "$png"
 	sed "s|</head>|<style>html { overflow: clip } ${5//$'\n'/}</style>&|" "$2" >"$out/$1.cropped.html"
 	"$PHANTOM_CHROMIUM" --headless --no-sandbox --disable-gpu --hide-scrollbars --window-size="$3,$4" --virtual-time-budget=8000 \
 		--screenshot="$png" "file://$out/$1.cropped.html" >"$out/$1.browser.log" 2>&1
-	echo "picture-$1: $(sha256sum <"$png" | cut -d' ' -f1)"
+	sha256sum <"$png" | sed "s/^/picture-$1: /; s/ *-$//"
 }
 
 # pictures_of_report PAGE takes the first screen of validate's report, and the flame graph of one row.
 pictures_of_report() {
 	picture report "$1" 1200 660 '.top, .notices, main > section:not(.verdict, .overview) { display: none }'
 	sed -E 's|<details id="time[0-9]+"(><summary><span class="what">transactions<)|<details class="chosen" open\1|' "$1" >"$out/flame.html"
+	grep -q 'class="chosen"' "$out/flame.html"
 	picture flame "$out/flame.html" 1100 980 '.top, main > :not(.overview), .scaling, .accounts > details:not(.chosen) { display: none } .overview { display: block }'
 }
 
@@ -34,6 +36,7 @@ measure_gate() {
 	fc-list | grep -qi emoji || install 'a font with emoji' fonts-noto-color-emoji >&2
 	new_clone gate
 	(cd "$out/gate" && git apply testdata/slowdown.patch && "$out/benchgate" gate HEAD --packages ./consensus/kv --bench Apply --benchtime 250ms) >"$out/gate.out" || [ $? = 1 ]
+	grep 'has changed: ' "$out/gate.out" >&2 # the pages say that the gate names the line
 	cat >"$out/comment.html" <<-END
 		<!DOCTYPE html><head><meta charset="utf-8"></head>
 		$(cmark-gfm --unsafe -e table "$out"/gate/_artifacts/gate/*/summary.md)
@@ -60,6 +63,7 @@ measure_trend() (
 		) >&2
 	done
 	"$out/benchgate" trend show --store "$store" >"$out/trend.out" || [ $? = 4 ]
+	grep '^1 regression ' "$out/trend.out" >&2
 	"$out/benchgate" trend report --store "$store" -o "$out/trend.html" >&2
 	stamp && printed <"$out/trend.out"
 	sed -i '0,/<details class="case">/s//<details class="case" open>/' "$out/trend.html"

@@ -95,10 +95,12 @@ func TestNoResultsAreOlderThanTheLatestRelease(t *testing.T) {
 	releases := regexp.MustCompile(`(?m)^(\d\S*) (\w+)`).FindAllStringSubmatch(string(text), -1)
 	require.NotEmpty(t, releases)
 	version, commit := releases[len(releases)-1][1], releases[len(releases)-1][2]
-	out, err := exec.CommandContext(t.Context(), "git", "show", "-s", "--format=%cI", commit).Output()
-	if err != nil {
+	isShallow, _ := exec.CommandContext(t.Context(), "git", "rev-parse", "--is-shallow-repository").Output()
+	if strings.TrimSpace(string(isShallow)) != "false" {
 		t.Skip("the date of a release needs the repository's history")
 	}
+	out, err := exec.CommandContext(t.Context(), "git", "show", "-s", "--format=%cI", commit).Output()
+	require.NoError(t, err, "the commit of release %s", version)
 	released, err := time.Parse(time.RFC3339, strings.TrimSpace(string(out)))
 	require.NoError(t, err)
 	for name, s := range storedResults(t) {

@@ -133,12 +133,15 @@ func (b benchmark) isOfScaleOut() bool { return b.function() == ProcessScaleOut 
 // crowdedShare is the share of the CPUs from which the reference leaves too little room for an equal cluster and the clients.
 const crowdedShare = 0.3
 
+// toleratedErrors is the share of failed operations that package baseline allows.
+const toleratedErrors = 0.01
+
 // excuseCrowdedSizes turns the misses of sizes that the machine was too slow for into Busy. The cluster's own CPU time excuses nothing,
 // and as in package baseline a busy machine does not excuse failed operations.
 func excuseCrowdedSizes(findings []baseline.Finding, set *results.Set) {
 	for _, r := range set.Rows() {
 		share := r.Median(ReferenceUnit)
-		if share < crowdedShare || r.Median("errors/op") > 0 {
+		if share < crowdedShare || r.Median("errors/op") > toleratedErrors {
 			continue
 		}
 		_, nodes, _ := strings.Cut(r.Name, "/nodes=")

@@ -43,6 +43,7 @@ func TestEachSizeOfTheScaleOutIsJudged(t *testing.T) {
 		{"default/mix=reads/nodes=50", "0.5 efficiency 0 node-loss 0 load-cv 0.29 reference-busy", "default-reads-linear", baseline.Miss},
 		{"default/mix=reads/nodes=50", "0.5 efficiency 0 node-loss 0 load-cv 0.35 reference-busy", "default-reads-linear", baseline.Busy},
 		{"default/mix=reads/nodes=50", "1 efficiency 0 node-loss 0 load-cv 0.35 reference-busy 0.2 errors/op", "default-reads-linear", baseline.Miss},
+		{"default/mix=reads/nodes=50", "0.5 efficiency 0 node-loss 0 load-cv 0.35 reference-busy 0.005 errors/op", "default-reads-linear", baseline.Busy},
 		{"hashed/mix=reads/nodes=6", "1 efficiency 0.11 node-loss 0 load-cv", "hashed-reads-loss", baseline.Miss},
 		{"default/mix=reads/nodes=50", "1 efficiency 0 node-loss 0.21 load-cv", "default-reads-variance", baseline.Miss},
 		{"default/mix=transfers/nodes=25", "1 efficiency 0 node-loss 0 load-cv 2 elections", "default-transfers-linear", baseline.Noise},

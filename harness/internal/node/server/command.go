@@ -206,7 +206,7 @@ func (s *config) newFlagSet() (fs *flag.FlagSet, file, level *string) {
 	})
 	fs.Func("transaction-size", "maximum `size` of a transaction's writes in memory, and so of a single value; default: 256MiB, or a quarter of --memory", cli.Size(&s.node.TransactionBytes))
 	fs.DurationVar(&s.node.MaxSnapshotAge, "max-snapshot-age", 12*time.Hour, "maximum `duration` for which old row versions are kept for open transactions")
-	fs.DurationVar(&s.node.History, "history", 5*time.Minute, "`duration` for which replaced and deleted rows are kept, for phantom backup --as-of; the same on all nodes")
+	fs.DurationVar(&s.node.History, "history", 5*time.Minute, "`duration` for which replaced and deleted rows are kept, for phantom backup --as-of; 2s or more, and the same on all nodes")
 	fs.IntVar(&s.replicas, "replicas", 0, "`number` of replicas of each shard, 3 or 5; applies to the whole cluster until a node starts with another; default: unchanged, at first 3")
 	fs.IntVar(&s.maxConnections, "connections", 10_000, "maximum `number` of SQL connections")
 	s.maxMessageBytes = 256 << 20
