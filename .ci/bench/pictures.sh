@@ -15,7 +15,7 @@ picture() {
 
 # pictures_of_report PAGE takes the first screen of validate's report, and the flame graph of one row.
 pictures_of_report() {
-	picture report "$1" 1200 660 '.top, .notices, main > section:not(.verdict, .overview) { display: none }'
+	picture report "$1" 1200 700 '.top, .notices, main > section:not(.verdict, .overview) { display: none }'
 	sed -E 's|<details id="time[0-9]+"(><summary><span class="what">transactions<)|<details class="chosen" open\1|' "$1" >"$out/flame.html"
 	grep -q 'class="chosen"' "$out/flame.html"
 	picture flame "$out/flame.html" 1100 980 '.top, main > :not(.overview), .scaling, .accounts > details:not(.chosen) { display: none } .overview { display: block }'
@@ -42,7 +42,7 @@ measure_gate() {
 		$(cmark-gfm --unsafe -e table "$out"/gate/_artifacts/gate/*/summary.md)
 	END
 	stamp && printed <"$out/gate.out"
-	picture comment "$out/comment.html" 1100 480 'body { font: 14px/1.5 sans-serif; color: #1f2328; margin: 0 20px } h2 { border-bottom: 1px solid #d1d9e0 }
+	picture comment "$out/comment.html" 1100 455 'body { font: 14px/1.5 sans-serif; color: #1f2328; margin: 0 20px } h2 { border-bottom: 1px solid #d1d9e0 }
 		table { border-collapse: collapse } td, th { border: 1px solid #d1d9e0; padding: 6px 9px; white-space: nowrap } a { color: #0969da }
 		code { font-size: 12px; background: #f0f1f2 } pre { overflow: clip; background: #f0f1f2; padding: 12px }'
 	grep -h ^Benchmark "$out"/gate/_artifacts/gate/*/head.txt
@@ -66,8 +66,7 @@ measure_trend() (
 	grep '^1 regression ' "$out/trend.out" >&2
 	"$out/benchgate" trend report --store "$store" -o "$out/trend.html" >&2
 	stamp && printed <"$out/trend.out"
-	sed -i '0,/<details class="case">/s//<details class="case" open>/' "$out/trend.html"
-	picture trend "$out/trend.html" 1100 990 '.top, #series { display: none }'
+	picture trend "$out/trend.html" 1100 480 '.top, #series { display: none }'
 	grep -h ^Benchmark "$results"/*.txt
 )
 
