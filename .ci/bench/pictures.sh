@@ -55,7 +55,7 @@ measure_trend() (
 	mkdir "$results"
 	for i in $(seq -w 24); do
 		(
-			cd "$out/trend"
+			cd "$out/trend" || exit
 			[ "$i" != 16 ] || sed -i -e 's|^\t"encoding/binary"|&\n\t"fmt"|' -e 's|^\tswitch c.kind {|\t_ = fmt.Sprintf("%q", c.key)\n&|' consensus/kv/command_apply.go
 			git -c user.name=figures -c user.email=figures@example.com commit -qam "commit $i" --allow-empty
 			"$out/benchgate" run --bench Apply --count 3 --out "$results/$i.txt" --artifacts "$results/$i" ./consensus/kv
@@ -77,6 +77,7 @@ measure_load() (
 	dir=$(mktemp -d "${PHANTOM_DIR:-${TMPDIR:-/tmp}}/load.XXXXXX")
 	. .ci/bench/pgbench-servers.sh
 	trap 'stop; rm -rf "$dir"' EXIT
+	# shellcheck disable=SC2317 # start calls it
 	start_postgres() { primary && url[1]=${url[0]}; }
 	start postgres
 	psql "${url[0]}" -Xq -v ON_ERROR_STOP=1 -c 'create table orders as select i as id, i % 50000 as customer, i % 97 as total from generate_series(1, 200000) i' \
