@@ -133,7 +133,7 @@ func (b *storageBed) leastCostOf(ctx context.Context, rounds int, batch time.Dur
 // within a minute on a virtual machine.
 const keyPairs = 5
 
-// compareReadsByKey reads random rows of both tables in turns, and returns the pair with the median ratio.
+// compareReadsByKey interleaves reads of random rows of both tables, and returns the pair with the median ratio.
 func (b *storageBed) compareReadsByKey(ctx context.Context, small, large archive) (costPair, error) {
 	b.Progress(validate.SizeKey + " on both tables")
 	keys := rand.New(rand.NewPCG(1, 1))

@@ -70,6 +70,18 @@ func TestReadmeTutorial(t *testing.T) {
 	require.Empty(t, u.run("git status --porcelain"), "the tutorial leaves the clone as it was")
 }
 
+// The verdict on the tutorial's patch is a time. A slowdown that allocates must fail the gate on any CPU, and get its function named.
+func TestReadmeGateNamesTheFunction(t *testing.T) {
+	slowtest.MarkLong(t)
+	u := newReader(t)
+	u.plant()
+	gate := "go tool benchgate gate HEAD --packages ./consensus --bench Propose/disk=none/net=tcp --benchtime 250ms --pairs 8 --confirm 12 --layouts 1"
+	out := u.run(ownTools.Replace(gate) + "; echo status $?")
+	require.Contains(t, out, "\nstatus 1\n")
+	require.Regexp(t, `(?m)^regress +mallocs/op `, out)
+	require.Contains(t, out, "consensus.(*Host).Propose")
+}
+
 // A reader types the commands of a page into a clone of the working tree.
 type reader struct {
 	t       *testing.T
