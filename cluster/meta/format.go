@@ -11,7 +11,7 @@ import (
 // until an operator raises it, see [Raise].
 const (
 	FirstFormat = 1
-	Format      = 6
+	Format      = 7
 )
 
 // Raise sets a later format, for good. It is refused unless every node is live and supports the

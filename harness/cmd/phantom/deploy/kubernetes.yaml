@@ -110,7 +110,7 @@ spec:
                     app: phantomdb
       containers:
         - name: phantomdb
-          image: ghcr.io/phantomdb/phantomdb:0.6.0
+          image: ghcr.io/phantomdb/phantomdb:0.7.0
           # An image of that name that was built from a clone is used too.
           imagePullPolicy: IfNotPresent
           args:
@@ -236,7 +236,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: backup
-              image: ghcr.io/phantomdb/phantomdb:0.6.0
+              image: ghcr.io/phantomdb/phantomdb:0.7.0
               imagePullPolicy: IfNotPresent
               args: [backup, "phantomdb-sql:5432", /backups/phantomdb, --keep=14]
               env:

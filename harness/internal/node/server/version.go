@@ -23,7 +23,7 @@ func VersionCommand() *cli.Command {
 backup formats that it reads, and the release of its time zone rules. The version is the one
 that the go command recorded: a tag such as v0.2.0, a pseudo-version that ends with the commit,
 or (devel). The commit is only known if the binary was built with go build or go install in a
-git checkout. Storage formats 1 to 5 are those of releases 0.1.0 to 0.5.0. phantom upgrade shows the
+git checkout. Storage formats 1 to 6 are those of releases 0.1.0 to 0.6.0. phantom upgrade shows the
 formats of running nodes.
 
 Examples:

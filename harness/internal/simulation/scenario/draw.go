@@ -18,7 +18,7 @@ func Draw(seed uint64, points []string) Scenario {
 	r := rand.New(rand.NewPCG(seed, 0))
 	s := Scenario{
 		Seed: seed, YieldEvery: oneOf[uint64](r, 0, 10, 100),
-		Nodes: oneOf(r, 3, 3, 3, 4, 5), Format: oneOf[uint64](r, 0, 0, 0, 0, 0, 1, 2, 3), Strict: r.IntN(4) == 0,
+		Nodes: oneOf(r, 3, 3, 3, 4, 5), Format: oneOf[uint64](r, 0, 0, 0, 0, 6, 1, 2, 3), Strict: r.IntN(4) == 0,
 		LinkDelay: milliseconds(oneOf(r, 1, 1, 10, 20)) / 10, SyncDelay: milliseconds(oneOf(r, 1, 10, 50)) / 10, AdvisoryLease: milliseconds(oneOf(r, 1000, 1000, 5000)),
 		Lease: milliseconds(oneOf(r, 200, 400, 800)), DeadAfter: milliseconds(oneOf(r, 1000, 300_000)), Retention: milliseconds(oneOf(r, 2000, 300_000)),
 		SegmentBytes: oneOf[int64](r, 16<<10, 32<<10), LogTailBytes: oneOf[int64](r, 4<<10, 16<<20), RowCacheBytes: oneOf[int64](r, -1, 2<<10, 0),
