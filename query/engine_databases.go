@@ -29,23 +29,15 @@ type database struct {
 // maxIdleDatabases is how many databases without sessions an engine keeps.
 const maxIdleDatabases = 64
 
-// openDatabase returns the engine's state for a database, and creates it if there is none. root is nil for a database
-// that does not exist yet, which is found by name. Before it creates one, it evicts the idle databases if there are more than
-// maxIdleDatabases. The caller holds e.opening.
+// openDatabase returns the engine's state for a database, and creates it if there is none. Before it creates one, it evicts the idle
+// databases if there are more than maxIdleDatabases. The caller holds e.opening.
 func (e *Engine) openDatabase(name string, root *catalog.Root) *database {
 	if root == catalog.First {
 		return e.first
 	}
-	same := func(d *database) bool {
-		current := d.Root()
-		if root == nil || current == nil {
-			return current == root && d.Name == name
-		}
-		return current.ID() == root.ID()
-	}
 	idle := 0
 	for _, d := range e.databases {
-		if same(d) {
+		if d.Root().ID() == root.ID() {
 			return d
 		}
 		if len(d.users) == 0 {
@@ -68,7 +60,7 @@ func (e *Engine) databaseOf(root *catalog.Root) *database {
 	e.opening.Lock()
 	defer e.opening.Unlock()
 	for _, d := range e.databases {
-		if current := d.Root(); current != nil && current.ID() == root.ID() {
+		if d.Root().ID() == root.ID() {
 			return d
 		}
 	}
@@ -111,10 +103,10 @@ func (e *Engine) Schemas(ctx context.Context) (schemas map[string]*catalog.Schem
 	return schemas, err
 }
 
-// cachesOf returns the caches of the open databases that have an ID, or may get it because they did not exist when they were opened.
+// cachesOf returns the caches of the open databases that have an ID.
 func (e *Engine) cachesOf(id uint32) (list []*catalogcache.Database) {
 	for _, d := range e.openDatabases() {
-		if root := d.Root(); root == nil || root.ID() == id {
+		if d.Root().ID() == id {
 			list = append(list, d.Database)
 		}
 	}
@@ -129,7 +121,7 @@ func (e *Engine) gatesOf(id uint32) (list []*tablelock.Gates) {
 	return list
 }
 
-// newDatabase returns the engine's in-memory state for a database. It stores nothing. root may be nil.
+// newDatabase returns the engine's in-memory state for a database. It stores nothing.
 func newDatabase(e *Engine, name string, root *catalog.Root) *database {
 	d := &database{Database: e.cluster.NewDatabase(name, root), users: map[*Session]func(){}}
 	d.archive = &archive.Server{Node: e.runner.Node, Client: e.runner.Client, Cover: e.runner.CreateShards, Catalog: d.ArchiveCatalog(), Done: e.noteBackup}
@@ -186,9 +178,6 @@ func (e *Engine) handleAnnouncement(subject string, at hlc.Timestamp) (until hlc
 	until = e.forgotten
 	for _, d := range e.databases {
 		root := d.Root()
-		if root == nil {
-			continue
-		}
 		switch subject {
 		case root.Subject():
 		case root.Subject() + catalogcache.DropSubject:
@@ -211,9 +200,9 @@ func (e *Engine) handleAnnouncement(subject string, at hlc.Timestamp) (until hlc
 func (e *Engine) sequenceKeys() map[string]bool {
 	keys := map[string]bool{}
 	for _, d := range e.openDatabases() {
-		if root, schema := d.Root(), d.LastSchema(); root != nil && schema != nil {
+		if schema := d.LastSchema(); schema != nil {
 			for q := range schema.AllSequences() {
-				keys[root.SequenceKey(q)] = true
+				keys[d.Root().SequenceKey(q)] = true
 			}
 		}
 	}

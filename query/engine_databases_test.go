@@ -38,6 +38,13 @@ func enter(t *testing.T, e *query.Engine, name string) *databaseSession {
 	return g
 }
 
+// createAndEnter creates a database, and connects to it.
+func createAndEnter(t *testing.T, e *query.Engine, name string) *databaseSession {
+	t.Helper()
+	sqltest.RunEach(t, e.Session(), "create database "+name)
+	return enter(t, e, name)
+}
+
 func tryEnter(t *testing.T, e *query.Engine, name string) (*databaseSession, error) {
 	t.Helper()
 	g := new(databaseSession)
@@ -55,22 +62,17 @@ func tryEnter(t *testing.T, e *query.Engine, name string) (*databaseSession, err
 	return g, err
 }
 
-// The tables of a database are its own, on whichever node; and a name that was never created is an empty one,
-// which its first table creates.
+// The tables of a database are its own, on whichever node.
 func TestDatabasesAreIsolated(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 2, 0)
-		shop, test := enter(t, w.Engines[0], "shop"), enter(t, w.Engines[1], "test")
-		require.Len(t, shop.notices, 1)
-		require.Contains(t, shop.notices[0], `database "shop" does not exist; it will be created`)
+		shop, test := createAndEnter(t, w.Engines[0], "shop"), createAndEnter(t, w.Engines[1], "test")
 		early := enter(t, w.Engines[1], "shop")
 		play(t, shop.Session, []step{
 			{"select * from users", []string{"!42P01"}},
 			{"drop table if exists users", nil}, {"drop table users", []string{"!42P01"}}, {"truncate users", []string{"!42P01"}},
-			{"select count(*) from pg_database where datname = 'shop'", []string{"0"}},
 			{"create table users (id int primary key, name text)", nil}, {"insert into users values (1, 'ann')", nil},
 		})
-		require.Contains(t, shop.notices, `created database "shop"`)
 		play(t, test.Session, []step{
 			{"create table users (id text primary key)", nil}, {"insert into users values ('x'), ('y')", nil},
 			{"select * from users order by 1", []string{"x", "y"}}, {"select current_database()", []string{"test"}},
@@ -99,6 +101,8 @@ func TestCreateAndDropDatabase(t *testing.T) {
 			{"create database shop owner ann encoding 'utf8' template template0", nil}, {"create database shop", []string{"!42P04"}},
 			{"create database " + strings.Repeat("n", 70), nil}, {"create database x template nix", []string{"!3D000"}},
 			{"create database x encoding 'latin1'", []string{"!0A000"}}, {"create database x tablespace nix", []string{"!42704"}},
+			{"create database x locale 'en_US.UTF-8'", []string{"!0A000"}}, {"create database x lc_ctype 'C'", []string{"!0A000"}},
+			{"create database y locale 'C' lc_ctype 'C.utf8'", nil}, {"alter database y with owner ann", []string{"!42601"}}, {"drop database y", nil},
 			{"drop database nix", []string{"!3D000"}}, {"drop database if exists nix", nil},
 			{"drop database postgres", []string{"!55006"}}, {"drop database phantom", []string{"!0A000"}},
 			{"create database y with owner = ann connection limit = -1 is_template = False allow_connections true", nil}, {"drop database y", nil},
@@ -175,13 +179,13 @@ func TestConcurrentCreateDatabase(t *testing.T) {
 func TestIdleDatabases(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 2, 0)
-		shop, other := enter(t, w.Engines[0], "shop"), enter(t, w.Engines[1], "shop")
+		shop, other := createAndEnter(t, w.Engines[0], "shop"), enter(t, w.Engines[1], "shop")
 		play(t, shop.Session, []step{{"create table t (a int)", nil}, {"insert into t values (1)", nil}, {"select * from t", []string{"1"}}})
 		shop.Close(t.Context())
-		for i := range 200 {
-			enter(t, w.Engines[0], fmt.Sprint("test", i)).Close(t.Context())
+		for i := range 80 {
+			createAndEnter(t, w.Engines[0], fmt.Sprint("test", i)).Close(t.Context())
 		}
-		require.Less(t, w.Engines[0].Opened(), 100)
+		require.Less(t, w.Engines[0].Opened(), 70)
 		for i := range 5 {
 			for range 3 {
 				play(t, shop.Session, []step{{"select count(*) from t", []string{"1"}}})
@@ -199,30 +203,12 @@ func TestIdleDatabases(t *testing.T) {
 func TestClosedSessionsAreReleased(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 0)
-		for _, name := range []string{"phantom", "postgres", "shop"} {
+		for _, name := range []string{"phantom", "postgres"} {
 			g := enter(t, w.Engines[0], name)
 			play(t, g.Session, []step{{"select 1", []string{"1"}}})
 			g.Close(t.Context())
 		}
 		require.Zero(t, w.Engines[0].SessionCount())
-	})
-}
-
-// A transaction that is older than the database of its session finds no tables there, and gets no error that the database
-// was dropped.
-func TestTransactionOlderThanItsDatabase(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 1, 0)
-		for i := range 4 { // the first time the transaction may restart, when the first shard is created
-			name := fmt.Sprint("shop", i)
-			old, s := enter(t, w.Engines[0], name), enter(t, w.Engines[0], name)
-			play(t, old.Session, []step{{"begin read only", nil}})
-			play(t, s.Session, []step{{"create table t (a int)", nil}})
-			if _, err := old.Run(t.Context(), "select * from t"); err != nil {
-				require.Equal(t, sqlstate.UndefinedTable, sqlstate.Of(err), "%v", err)
-			}
-			play(t, old.Session, []step{{"rollback", nil}, {"select * from t", nil}})
-		}
 	})
 }
 
@@ -259,45 +245,44 @@ func TestAlterDatabase(t *testing.T) {
 		play(t, s.Session, []step{{"alter database shop reset default_transaction_read_only", nil}, {"alter database shop rename to store", nil}})
 		in = enter(t, w.Engines[1], "store")
 		play(t, in.Session, []step{{"show statement_timeout", []string{"7s"}}, {"create table t (a int)", nil}, {"select current_database()", []string{"store"}}})
-		in = enter(t, w.Engines[1], "shop")
-		play(t, in.Session, []step{{"select * from t", []string{"!42P01"}}, {"show statement_timeout", []string{"0"}}})
+		refusalToEnter(t, w.Engines[1], "shop")
 	})
 }
 
-// The policy for unknown database names is a setting of the cluster.
+// refusalToEnter returns the error for a database that must not exist.
+func refusalToEnter(t *testing.T, e *query.Engine, name string) (refusal *sqlstate.Error) {
+	t.Helper()
+	_, err := tryEnter(t, e, name)
+	require.ErrorAs(t, err, &refusal)
+	require.Equal(t, sqlstate.UndefinedDatabase, refusal.Code)
+	return refusal
+}
+
+// A database that does not exist is an error, whatever policy an older release has stored.
 func TestUnknownDatabases(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 2, 0)
-		s := w.Engines[0].Session()
-		play(t, s, []step{
-			{"show unknown_databases", nil}, {"create database shop", nil}, {"alter system set unknown_databases = refused", nil},
-			{"show unknown_databases", []string{"refused"}}, {"alter system set unknown_databases = nix", []string{"!22023"}}, {"alter system set work_mem = 1", []string{"!0A000"}},
-		})
-		_, err := tryEnter(t, w.Engines[1], "shpo")
-		var known *sqlstate.Error
-		require.ErrorAs(t, err, &known)
-		require.Equal(t, sqlstate.UndefinedDatabase, known.Code)
-		require.Equal(t, `database "shpo" does not exist`, known.Message)
-		require.Equal(t, `Perhaps you meant "shop".`, known.Hint)
-		enter(t, w.Engines[1], "shop")
-		play(t, s, []step{{"alter system reset unknown_databases", nil}})
-		enter(t, w.Engines[1], "shpo")
+		for _, stored := range []catalog.UnknownPolicy{catalog.UnknownCreated, catalog.UnknownRefused} {
+			w := boot(t, 1, 0)
+			enter(t, w.Engines[0], "phantom") // creates the shard of the catalog
+			require.NoError(t, w.Clients[0].Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
+				d, err := catalog.CreateDirectory(t.Context(), tx)
+				if err == nil {
+					_, err = d.SetUnknownPolicy(tx, stored)
+				}
+				return err
+			}))
+			play(t, w.Engines[0].Session(), []step{
+				{"create database shop", nil}, {"show unknown_databases", []string{"refused"}},
+				{"alter system set unknown_databases = created", []string{"!22023"}}, {"alter system set work_mem = 1", []string{"!0A000"}},
+			})
+			require.Equal(t, `Perhaps you meant "shop".`, refusalToEnter(t, w.Engines[0], "shpo").Hint)
+			enter(t, w.Engines[0], "shop")
+		}
 	})
 }
 
-// The first statement in a database that does not exist yet can be about its schema public.
-func TestPublicSchemaOfNewDatabase(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		e := boot(t, 1, 0).Engines[0]
-		play(t, enter(t, e, "a").Session, []step{
-			{"grant create on schema public to public", nil}, {"create user u", nil}, {"select has_schema_privilege('u', 'public', 'create')", []string{"t"}},
-		})
-		play(t, enter(t, e, "b").Session, []step{{"drop schema public", nil}, {"create schema public", nil}})
-	})
-}
-
-// A cluster that had one database for all names keeps doing so until its operator decides otherwise,
-// and DROP DATABASE does not touch them.
+// A cluster that had one database for all names keeps doing so until its format is raised. Then its tables are in the first database, and
+// no empty one takes a name that they may have had.
 func TestUpgradedSingleDatabaseCluster(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootWith(t, 2, 0, func(o *cluster.Options) { o.Format = meta.FirstFormat })
@@ -319,23 +304,20 @@ func TestUpgradedSingleDatabaseCluster(t *testing.T) {
 			require.NoError(t, err)
 		}
 
-		s = enter(t, w.Engines[0], "production")
-		require.Len(t, s.notices, 1)
-		require.Contains(t, s.notices[0], `database "production" does not exist, and was never created: this is database "phantom"`)
+		require.Contains(t, refusalToEnter(t, w.Engines[0], "production").Detail, `"phantom"`)
+		s = enter(t, w.Engines[0], "phantom")
 		play(t, s.Session, []step{
-			{"select count(*) from t", []string{"0"}}, {"select current_database()", []string{"production"}},
-			{"select datname from pg_database", []string{"production"}}, {"select count(*) from production.public.t", []string{"0"}},
+			{"select count(*) from t", []string{"0"}}, {"select datname from pg_database", []string{"phantom"}},
 			{"drop database staging", []string{"!3D000"}}, {"drop database if exists production", nil}, {"select count(*) from t", []string{"0"}},
 			{"create database staging", []string{"!55000"}}, // its programs would find none of their tables
 		})
-		play(t, enter(t, w.Engines[1], "staging").Session, []step{{"select count(*) from t", []string{"0"}}})
 
-		// The operator renames the database, and refuses other names.
-		play(t, s.Session, []step{{"alter database phantom rename to production", nil}, {"alter system set unknown_databases = created", nil}})
+		// The operator renames the database, and frees the other names.
+		play(t, s.Session, []step{{"alter database phantom rename to production", nil}, {"alter system set unknown_databases = refused", nil}})
 		s = enter(t, w.Engines[1], "production")
 		require.Empty(t, s.notices)
 		play(t, s.Session, []step{{"select count(*) from t", []string{"0"}}})
-		play(t, enter(t, w.Engines[1], "staging").Session, []step{{"select * from t", []string{"!42P01"}}})
+		play(t, createAndEnter(t, w.Engines[1], "staging").Session, []step{{"select * from t", []string{"!42P01"}}})
 		play(t, w.Engines[1].Session(), []step{{"select count(*) from t", []string{"0"}}, {"select current_database()", []string{"production"}}})
 	})
 }
@@ -345,7 +327,7 @@ func TestDatabasesDoNotConflict(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 2, 1)
 		ctx := t.Context()
-		shop, test := enter(t, w.Engines[0], "shop"), enter(t, w.Engines[1], "test")
+		shop, test := createAndEnter(t, w.Engines[0], "shop"), createAndEnter(t, w.Engines[1], "test")
 		for _, s := range []*databaseSession{shop, test} {
 			play(t, s.Session, []step{{"create table t (a int primary key, b int)", nil}, {"insert into t values (1, 1)", nil}})
 		}
@@ -386,7 +368,7 @@ func TestDatabasesDoNotConflict(t *testing.T) {
 func TestIDsOfTables(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 0)
-		a, b := enter(t, w.Engines[0], "a"), enter(t, w.Engines[0], "b")
+		a, b := createAndEnter(t, w.Engines[0], "a"), createAndEnter(t, w.Engines[0], "b")
 		for i := range 40 {
 			play(t, a.Session, []step{{fmt.Sprintf("create table t%d (k int primary key, v text) shard by range", i), nil}})
 			play(t, b.Session, []step{{fmt.Sprintf("create table t%d (k int primary key)", i), nil}})
@@ -424,21 +406,15 @@ func TestIDsOfTables(t *testing.T) {
 	})
 }
 
-// A session that has connected before another node has created its database changes the tables that it finds there.
-func TestChangeInDatabaseOfAnotherNode(t *testing.T) {
+// client_min_messages decides which notices a client gets.
+func TestClientMinMessages(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 2, 0)
-		for i, change := range [][]string{
-			{"alter table t add b int"}, {"begin", "alter table t add b int", "commit"}, {"create index x on t (a)"}, {"alter table t rename to u"}, {"truncate t"},
-		} {
-			first, other := enter(t, w.Engines[0], fmt.Sprint("shop", i)), enter(t, w.Engines[1], fmt.Sprint("shop", i))
-			sqltest.RunEach(t, first.Session, "create table t (a int)", "insert into t values (1)")
-			sqltest.RunEach(t, other.Session, change...)
-			check := []step{
-				{"select count(b) from t", []string{"0"}}, {"select count(b) from t", []string{"0"}}, {"drop index x", nil}, {"select a from u", []string{"1"}},
-				{"select count(*) from t", []string{"0"}},
-			}
-			play(t, first.Session, check[i:i+1])
+		s := enter(t, boot(t, 1, 0).Engines[0], "phantom")
+		for level, want := range map[string]string{"debug": "d l i n w", "log": "l i n w", "notice": "i n w", "warning": "i w", "panic": "i"} {
+			s.notices = nil
+			sqltest.RunEach(t, s.Session, "set client_min_messages = "+level,
+				"do $$ begin raise debug 'd'; raise log 'l'; raise info 'i'; raise notice 'n'; raise warning 'w'; end $$")
+			require.Equal(t, want, strings.Join(s.notices, " "), level)
 		}
 	})
 }

@@ -50,7 +50,7 @@ func (s *Session) startsWork() bool {
 func (s *Session) mayLeave(changes bool) bool {
 	now := s.settings.Now()
 	return now[settings.Forwarding] != "off" && now["verify"] != "on" && now[settings.ReplicationRole] != settings.Replica &&
-		(changes || !now.ReadsFollowers()) && s.db.Root() != nil &&
+		(changes || !now.ReadsFollowers()) &&
 		s.temporary.token == 0 && s.cursors.IsEmpty() && !s.locks.HoldsAny() && len(s.mailbox.Channels()) == 0 && shortcut.Forwarding.On()
 }
 
@@ -99,10 +99,7 @@ func (s *Session) ownForwarding() *forwarding {
 // hintScope implements forward.Probe.Scope. The role counts because a search path can have $user.
 func (f *forwarding) hintScope() uint64 {
 	s := f.session
-	now, scope := s.settings.Now(), uint64(s.identity.LoginRole())
-	if root := s.db.Root(); root != nil {
-		scope |= uint64(root.ID()) << 32
-	}
+	now, scope := s.settings.Now(), uint64(s.identity.LoginRole())|uint64(s.db.Root().ID())<<32
 	return scope + xxhash.Sum64String(now[settings.SearchPath]) + 3*xxhash.Sum64String(now[settings.Role])
 }
 

@@ -204,7 +204,9 @@ func (s *Session) warn(err *sqlstate.Error, command string) (*Result, error) {
 	if s.Warn == nil {
 		return nil, err
 	}
-	s.Warn(err)
+	if s.takesNotice(err) {
+		s.Warn(err)
+	}
 	return &Result{Command: strings.ToUpper(command)}, nil
 }
 

@@ -1,8 +1,10 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -45,9 +47,8 @@ func errNoDirectory(err error) error {
 }
 
 // enterDatabase attaches the session to the database that the client has named, checks the CONNECT privilege, and applies
-// the settings of the database and the role. By the setting unknown_databases, an unknown name is an error, the first
-// database, or an empty database that its first table creates. A session that names no database stays in the first one,
-// without that database's settings.
+// the settings of the database and the role. A session that names no database stays in the first one, without that
+// database's settings.
 func (s *Session) enterDatabase(ctx context.Context) error {
 	e, c := s.engine, &s.Client
 	if c.Database == "" {
@@ -64,24 +65,21 @@ func (s *Session) enterDatabase(ctx context.Context) error {
 	if dir.Version == 0 {
 		return nil
 	}
-	var root *catalog.Root
 	db := dir.Databases[c.Database]
 	switch {
 	case db != nil:
-		root = db.Root()
-	case dir.Unknown == catalog.UnknownRefused:
+	case dir.Unknown == catalog.UnknownShared && !c.OrFirstDatabase:
+		return sqlstate.New(sqlstate.UndefinedDatabase, "database %q does not exist", c.Database).
+			With(fmt.Sprintf("Earlier versions took any name for database %q.", dir.First().Name), "Connect to that database, or give it this name with ALTER DATABASE ... RENAME TO.")
+	case !c.OrFirstDatabase:
 		return catalogcache.ErrNoDatabase(c.Database, dir)
-	case dir.Unknown == catalog.UnknownShared:
-		db = dir.First()
-		root = db.Root()
-		s.notice(sqlstate.New(sqlstate.Success, "database %q does not exist, and was never created: this is database %q", c.Database, db.Name).
-			With("", "In this cluster, unknown names refer to the first database. Use CREATE DATABASE to create others, or ALTER SYSTEM SET unknown_databases = refused to reject unknown names."))
 	default:
-		s.notice(sqlstate.New(sqlstate.Success, "database %q does not exist; it will be created with its first table", c.Database).
-			SuggestName(c.Database, catalogcache.DatabaseNames(dir)))
+		db = dir.First()
+		s.notice(sqlstate.New(sqlstate.Success, "database %q does not exist: this is database %q", c.Database, db.Name))
+		c.Database = db.Name
 	}
 	e.opening.Lock()
-	s.db = e.openDatabase(c.Database, root)
+	s.db = e.openDatabase(c.Database, db.Root())
 	if s.end != nil && s.db != e.first { // the first one cannot be dropped
 		s.db.users[s] = s.end
 	}
@@ -111,8 +109,8 @@ func (s *Session) enterFirstDatabase(ctx context.Context) error {
 }
 
 // applyDefaultSettings applies the settings that ALTER ROLE ALL has stored, then those of the session's database, and then
-// those of its role. db is nil if the session has named no database, or one that does not exist. An invalid setting is
-// skipped with a notice.
+// those of its role. db is nil if the session has named no database. As in PostgreSQL, an invalid setting is skipped with a
+// warning: an error would lock out the roles that could correct it.
 func (s *Session) applyDefaultSettings(ctx context.Context, db *catalog.Database) error {
 	a, err := s.authority(ctx)
 	if err != nil {
@@ -136,7 +134,7 @@ func (s *Session) applyDefaultSettings(ctx context.Context, db *catalog.Database
 				err = sqlstate.New(sqlstate.InsufficientPrivilege, "the stored default of %q is ignored, because any role could set it in an earlier version", name).
 					With("", "Set it again as a superuser, or reset it.")
 			} else {
-				err = s.settings.SetInitial(name, text)
+				err = s.setInitial(ctx, name, text)
 			}
 			if known, ok := errors.AsType[*sqlstate.Error](err); ok {
 				s.notice(known)
@@ -157,9 +155,18 @@ func hasUnvettedDefault(roles *catalog.Roles, db *catalog.Database) bool {
 
 // notice sends a notice to the client, if it accepts them.
 func (s *Session) notice(n *sqlstate.Error) {
-	if s.Warn != nil && !s.forwarding.holdNotice(n) {
+	if s.takesNotice(n) && !s.forwarding.holdNotice(n) {
 		s.Warn(n)
 	}
+}
+
+// takesNotice reports whether the client accepts notices, and client_min_messages lets this one pass.
+func (s *Session) takesNotice(n *sqlstate.Error) bool {
+	severity := "WARNING"
+	if n.Code == sqlstate.Success {
+		severity = "NOTICE"
+	}
+	return s.Warn != nil && s.settings.Now().SendsNotice(cmp.Or(n.Severity, severity))
 }
 
 // disconnect removes the session from its database.
@@ -194,8 +201,7 @@ func truncateName(name string) string {
 	return strings.ToValidUTF8(name[:maxName], "")
 }
 
-// sharedStateDatabase names the database of the session's advisory locks and notifications, "" for the first one. It need not
-// exist yet: tools lock before they create the first table.
+// sharedStateDatabase names the database of the session's advisory locks and notifications, "" for the first one.
 func (s *Session) sharedStateDatabase() string {
 	if s.db == s.engine.first {
 		return ""
@@ -232,10 +238,9 @@ func (e *Engine) Credentials(ctx context.Context, user string) (Credentials, err
 	return c, nil
 }
 
-// permitConnect returns an error if the session's role lacks the CONNECT privilege on a database. It permits a database that
-// does not exist, for which db is nil.
+// permitConnect returns an error if the session's role lacks the CONNECT privilege on a database.
 func (s *Session) permitConnect(ctx context.Context, db *catalog.Database) error {
-	if s.identity.Login == 0 || db == nil {
+	if s.identity.Login == 0 {
 		return nil
 	}
 	a, err := s.authority(ctx)

@@ -20,6 +20,8 @@ import (
 // A Client describes the user and the connection of a session. A user without a role in the cluster acts as its first superuser.
 type Client struct {
 	User, Database string
+	// OrFirstDatabase makes Connect take the first database if Database does not exist. It is for a name that the user has not chosen.
+	OrFirstDatabase bool
 	// Listed are the users in the node's own list of users. A role with such a name cannot be dropped. It may be nil.
 	Listed UserList
 	// Backend is the number by which the client cancels statements of the session.

@@ -39,12 +39,10 @@ func (s *Session) setting(name string) (shown, text string, err error) {
 		return name, settings.OnOff(a == nil || a.Super), nil
 	case name == "transaction_deferrable":
 		return name, s.deferrable(), nil
+	case name == settings.UnknownDatabases && s.engine.runner.SupportsFormat(meta.FormatDatabases):
+		return name, catalog.UnknownRefused.String(), nil
 	case name == settings.UnknownDatabases:
-		answer := catalog.UnknownShared
-		if dir := s.engine.cluster.LastDirectory(); dir != nil {
-			answer = dir.Unknown
-		}
-		return name, answer.String(), nil
+		return name, catalog.UnknownShared.String(), nil
 	case name == settings.SessionAuthorization && !set:
 		text, _ = s.userNames()
 		return name, text, nil
@@ -86,11 +84,6 @@ func (s *Session) show(name string) (*Result, error) {
 func (st *statement) runSetting(ctx context.Context) (*Result, error) {
 	s, n := st.session, st.node
 	if show := n.GetVariableShowStmt(); show != nil {
-		if show.Name == settings.UnknownDatabases && s.engine.runner.SupportsDatabases(ctx) {
-			if _, err := s.engine.cluster.Directory(ctx); err != nil {
-				return nil, err
-			}
-		}
 		return s.show(show.Name)
 	}
 	if d := n.GetDiscardStmt(); d != nil {
@@ -191,10 +184,22 @@ func (s *Session) setConfig(ctx context.Context, args []value.Value) (value.Valu
 }
 
 // SetInitial sets a setting at the start of the session. RESET restores this value. It fails with 42501 if the setting needs a superuser, and
-// the session's role is none.
+// the role that has logged in is none, or if that role may not assume the value of the setting role.
 func (s *Session) SetInitial(name, text string) error {
-	if err := acl.PermitSetting(s.knownAuthority(), strings.ToLower(name), settings.InSession); err != nil {
-		return err
+	if a := s.knownAuthority(); a != nil {
+		if err := acl.PermitSetting(a.ForRole(s.identity.LoginRole()), strings.ToLower(name), settings.InSession); err != nil {
+			return err
+		}
+	}
+	return s.setInitial(context.Background(), name, text)
+}
+
+// setInitial is SetInitial for a value whose source may set it.
+func (s *Session) setInitial(ctx context.Context, name, text string) error {
+	if strings.EqualFold(name, settings.Role) {
+		if err := s.checkRoleSetting(ctx, settings.Role, text); err != nil {
+			return err
+		}
 	}
 	return s.settings.SetInitial(name, text)
 }

@@ -65,7 +65,7 @@ func (s *Session) databaseSpans(ctx context.Context, v value.Value) ([]meta.Span
 		}
 		root := db.Root()
 		var list []meta.Span
-		if own := s.db.Root(); own != nil && own.ID() == root.ID() { // the sum of the sizes of its tables
+		if s.db.Root().ID() == root.ID() { // the sum of the sizes of its tables
 			for t := range s.latestSchema().AllTables() {
 				tableSpans, _ := system.SpansOf(s.latestSchema(), int64(system.TableOID(t)), function.TotalRelationSize)
 				list = append(list, tableSpans...)

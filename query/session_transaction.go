@@ -108,8 +108,8 @@ func (s *Session) endAndChain(ctx context.Context, chain bool) {
 
 // warnAfterCommit reports the failure of a step after a commit. As an error it would make the client repeat committed work.
 func (s *Session) warnAfterCommit(message string, err error) {
-	if s.Warn != nil {
-		s.Warn(sqlstate.New(sqlstate.Warning, "%s: %s", message, sqlstate.MessageOf(s.db.AsSQL(err))))
+	if warning := sqlstate.New(sqlstate.Warning, "%s: %s", message, sqlstate.MessageOf(s.db.AsSQL(err))); s.takesNotice(warning) {
+		s.Warn(warning)
 	}
 }
 

@@ -44,32 +44,11 @@ func (st *statement) backup(ctx context.Context) (*Result, error) {
 	if err := s.requireSuperuser(ctx, "back up, restore or verify"); err != nil {
 		return nil, err
 	}
-	d := s.db
-	if d.Root() == nil {
-		created, err := s.db.IsCreated(ctx)
-		switch {
-		case err != nil:
-			return nil, err
-		case created:
-		case st.args[0].Text() == archive.CommandPrepare && restoresTable(st.args[1].Text()):
-			return nil, sqlstate.New(sqlstate.UndefinedDatabase, "database %q, into which the table is to be restored, does not exist", d.Name).
-				With("", "Create it, or name another database in the address.")
-		default: // commands for the whole cluster
-			d = s.engine.first
-		}
-	}
-	b, err := s.engine.runBackupCommand(ctx, d, st.args[0].Text(), []byte(st.args[1].Text()))
+	b, err := s.engine.runBackupCommand(ctx, s.db, st.args[0].Text(), []byte(st.args[1].Text()))
 	if err != nil {
 		return nil, err
 	}
 	return &Result{Command: "CALL", Columns: backupColumns, Rows: [][]value.Value{{value.NewBytes(string(b))}}}, nil
-}
-
-// restoresTable reports whether a message prepares the restore of a single table.
-func restoresTable(message string) bool {
-	var q archive.Prepare
-	_, err := archive.Decode([]byte(message), &q)
-	return err == nil && q.Table != ""
 }
 
 // Backup runs one command of the backup and restore protocol on the first database, and returns its answer. With

@@ -45,12 +45,12 @@ func (d *Database) Ordinal() uint32 {
 	return (d.ID-firstBlockID)/idsPerBlock + 1
 }
 
-// An UnknownPolicy is the policy for clients that connect to a database which does not exist.
+// An UnknownPolicy says how nodes up to 0.6.0 treat clients that connect to a database which does not exist. Later nodes refuse them.
 type UnknownPolicy byte
 
 // The policies.
 const (
-	// UnknownShared is the first database. It is the default of clusters that were created with a single database.
+	// UnknownShared is the first database. It is that of clusters that were created with a single database.
 	UnknownShared UnknownPolicy = iota
 	// UnknownCreated connects them to an empty database, which is created with its first table.
 	UnknownCreated
@@ -132,7 +132,7 @@ func (d *Directory) First() *Database {
 }
 
 // CreateDirectory creates the Directory of a cluster that has none. In a new cluster it also creates the database
-// "postgres". If the cluster has tables, unknown database names continue to mean the first database. Unless the cluster's
+// "postgres". If the cluster has tables, it records that any name has meant the first database. Unless the cluster's
 // format is 1, the caller must call it before it creates the first table.
 func CreateDirectory(ctx context.Context, tx *txn.Tx) (*Directory, error) {
 	d, err := LoadDirectory(ctx, tx, nil)
@@ -147,7 +147,7 @@ func CreateDirectory(ctx context.Context, tx *txn.Tx) (*Directory, error) {
 		next := d.nextVersion()
 		return next, next.saveVersion(tx)
 	}
-	d.Unknown = UnknownCreated
+	d.Unknown = UnknownRefused
 	_, next, err := d.Create(ctx, tx, Database{Name: postgresName})
 	return next, err
 }

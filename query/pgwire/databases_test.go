@@ -37,7 +37,7 @@ drop table pgbench_accounts;
 	require.Empty(t, errs)
 	require.Equal(t, "7\n100000\ntiny\n", out)
 	out, _ = run("", "psql", "-XAtl")
-	require.Equal(t, "phantom|ann|UTF8|C|C||libc|\npostgres|ann|UTF8|C|C||libc|\nshop|ann|UTF8|C|C||libc|\ntiny|ann|UTF8|C|C||libc|\n", out)
+	require.Equal(t, "phantom|ann|UTF8|C|C.UTF-8||libc|\npostgres|ann|UTF8|C|C.UTF-8||libc|\nshop|ann|UTF8|C|C.UTF-8||libc|\ntiny|ann|UTF8|C|C.UTF-8||libc|\n", out)
 
 	c, err := pgx.Connect(t.Context(), s.address("")+"&database=tiny")
 	require.NoError(t, err)
@@ -53,12 +53,20 @@ drop table pgbench_accounts;
 	require.Error(t, err)
 	require.Contains(t, errs, `database "tiny" does not exist`)
 
-	// A client in a database that does not exist gets a notice, with a similar name if there is one.
-	_, errs = run("create table t (a int);", "psql", "-Xq", "-d", "shpo")
-	require.Contains(t, errs, `NOTICE:  database "shpo" does not exist; it will be created with its first table`)
-	require.Contains(t, errs, `Perhaps you meant "shop".`)
-	run("alter system set unknown_databases = refused", "psql", "-Xq")
-	_, errs, err = s.program(t, "", "psql", "-X", "-d", "shp")
+	_, errs, err = s.program(t, "", "pg_dump", "shpo")
 	require.Error(t, err)
-	require.Contains(t, errs, `FATAL:  database "shp" does not exist`)
+	require.Contains(t, errs, `FATAL:  database "shpo" does not exist`)
+	require.Contains(t, errs, `Perhaps you meant "shop".`)
+}
+
+// Only a client that has not chosen its database gets the first one.
+func TestDefaultDatabase(t *testing.T) {
+	t.Parallel()
+	s := serve(t, boot(t), pgwire.Options{})
+	for parameters, want := range map[string]string{
+		"user=ann": "phantom", "user=shop": "shop", "user=ann dbname=ann application_name=psql": "phantom",
+		"user=ann dbname=ann": "3D000", "user=ann dbname=ann application_name=pg_dump": "3D000", "user=ann dbname=shpo application_name=psql": "3D000",
+	} {
+		require.Equal(t, want, s.answer(t, parameters, "select current_database()"), parameters)
+	}
 }

@@ -2,12 +2,14 @@ package pgwire
 
 import (
 	"errors"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -18,51 +20,56 @@ var reportedNames = [...]string{
 	"server_version", "standard_conforming_strings", "TimeZone",
 }
 
-// applyStartupSettings applies the settings of the startup message, and reports the resulting ones. An invalid one causes
-// only a warning, because drivers always send some that this server does not support. One that the role may not set ends the connection.
+// A startupSetting is a setting in the startup message.
+type startupSetting struct{ name, text string }
+
+// applyStartupSettings applies the settings of the startup message, and reports the resulting ones. One that cannot be applied ends the
+// connection, because the client relies on it.
 func (c *conn) applyStartupSettings(parameters map[string]string) error {
-	var options map[string]string
-	if text := parameters["options"]; text != "" {
-		options = parseOptions(text)
+	list, err := parseOptions(parameters["options"])
+	if err != nil {
+		return err
 	}
-	for _, all := range [...]map[string]string{options, parameters} { // as in PostgreSQL, a parameter overrides an option
-		for name, text := range all {
-			if slices.Contains([]string{"user", "database", "replication", "options"}, name) {
-				continue
-			}
-			known, failed := errors.AsType[*sqlstate.Error](c.session.SetInitial(name, text))
-			switch {
-			case failed && known.Code == sqlstate.InsufficientPrivilege:
-				return connectionEnd{known}
-			case failed:
-				c.sendNotice(known)
-			}
+	for _, name := range sorting.Keys(parameters) { // as in PostgreSQL, a parameter overrides an option
+		if !slices.Contains([]string{"user", "database", "replication", "options"}, name) {
+			list = append(list, startupSetting{name, parameters[name]})
+		}
+	}
+	for _, s := range list {
+		err := c.session.SetInitial(s.name, s.text)
+		if known, ok := errors.AsType[*sqlstate.Error](err); ok {
+			return connectionEnd{known}
+		} else if err != nil {
+			return err
 		}
 	}
 	c.reportSettings(true)
 	return c.out.err
 }
 
-// parseOptions parses the parameter "options", such as "-c name=value --name=value".
-func parseOptions(text string) map[string]string {
-	all := map[string]string{}
-	words := strings.Fields(strings.NewReplacer(`\ `, "\x00", `\\`, `\`).Replace(text))
+// optionWord matches a word of the parameter "options", and escapedCharacter a character after a backslash in it.
+var (
+	optionWord       = regexp.MustCompile(`(?s)(?:\\.|[^\s\\])+`)
+	escapedCharacter = regexp.MustCompile(`(?s)\\(.)`)
+)
+
+// parseOptions parses the parameter "options", such as "-c name=value --name=value". It refuses the other switches of PostgreSQL's server.
+func parseOptions(text string) (list []startupSetting, err error) {
+	words := optionWord.FindAllString(text, -1)
 	for i := 0; i < len(words); i++ {
 		word := words[i]
-		switch {
-		case word == "-c" && i+1 < len(words):
+		if word == "-c" && i+1 < len(words) {
 			i++
-			word = words[i]
-		case strings.HasPrefix(word, "--"):
-			word = word[2:]
-		case strings.HasPrefix(word, "-c"):
-			word = word[2:]
+			word += words[i]
 		}
-		if name, value, found := strings.Cut(word, "="); found {
-			all[strings.ReplaceAll(name, "-", "_")] = strings.ReplaceAll(value, "\x00", " ")
+		name, value, hasValue := strings.Cut(escapedCharacter.ReplaceAllString(word, "$1"), "=")
+		if isSetting := strings.HasPrefix(name, "-c") || strings.HasPrefix(name, "--"); !isSetting || !hasValue {
+			return nil, connectionEnd{sqlstate.New(sqlstate.SyntaxError, "invalid command-line argument for server process: %s", words[i]).
+				With("", `Write each option as -c name=value, with a backslash before a space in the value.`)}
 		}
+		list = append(list, startupSetting{strings.ReplaceAll(name[2:], "-", "_"), value})
 	}
-	return all
+	return list, nil
 }
 
 // reportSettings reports all settings to the client, or only those that have changed. It also updates the text style and

@@ -1,10 +1,13 @@
 package pgwire_test
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/query/pgwire"
@@ -46,4 +49,84 @@ func TestFailedBatchUndoesSet(t *testing.T) {
 	c := s.connectRaw(t)
 	require.Contains(t, c.exchange(simple("set local app.tenant = 7; select current_setting('app.tenant')")), "7, SELECT 1")
 	require.Equal(t, "SET, 25006, I", c.exchange(simple("set transaction read only; create table t (a int)")))
+}
+
+// answer returns the first value of the last result of some statements on a new connection, or the SQLSTATE of an error.
+func (s *server) answer(t *testing.T, parameters string, statements ...string) (last string) {
+	t.Helper()
+	c, err := pgconn.Connect(t.Context(), fmt.Sprintf("host=127.0.0.1 port=%d sslmode=disable %s", s.port, parameters))
+	if err != nil {
+		return cmp.Or(code(err), err.Error())
+	}
+	defer func() { _ = c.Close(t.Context()) }()
+	for _, sql := range statements {
+		r := c.ExecParams(t.Context(), sql, nil, nil, nil, nil).Read()
+		if r.Err != nil {
+			return code(r.Err)
+		}
+		if len(r.Rows) > 0 {
+			last = string(r.Rows[0][0])
+		}
+	}
+	return last
+}
+
+// The answers are PostgreSQL's, except that it ignores session_authorization.
+func TestRoleAtLogin(t *testing.T) {
+	t.Parallel()
+	s := serve(t, boot(t), pgwire.Options{})
+	require.Empty(t, s.answer(t, "user=root", "create role reader", "create role other", "create role app login in role reader", "create table orders (id int)"))
+	const asReader = "user=root options='-c role=reader'"
+	for _, c := range []struct{ login, statements, want string }{
+		{asReader, "select 1", "reader"},
+		{asReader, "delete from orders", "42501"},
+		{asReader, "set role other; reset role", "reader"},
+		{asReader, "reset all", "reader"},
+		{asReader, "set role none; reset all", "root"},
+		{asReader, "set role none; discard all", "reader"},
+		{asReader, "set session authorization app", "app"},
+		{asReader, "set session authorization app; reset session authorization", "reader"},
+		{asReader + " session_replication_role=replica", "select 1", "reader"},
+		{asReader + " role=other", "select 1", "other"},
+		{"user=app ROLE=reader", "select 1", "reader"},
+		{"user=app options=--role=reader", "select 1", "reader"},
+		{"user=app role=other", "select 1", "42501"},
+		{"user=app role=raeder", "select 1", "22023"},
+		{"user=root session_authorization=reader", "select 1", "55P02"},
+	} {
+		require.Equal(t, c.want, s.answer(t, c.login, append(strings.Split(c.statements, "; "), "select current_user")...), "%+v", c)
+	}
+}
+
+// A client never runs without a setting that it has sent.
+func TestStartupSettingsAreAppliedOrRefused(t *testing.T) {
+	t.Parallel()
+	s := serve(t, boot(t), pgwire.Options{})
+	require.Empty(t, s.answer(t, "user=root", "alter database shop set datestyle = 'SQL, DMY'"))
+	for _, c := range []struct{ parameters, setting, want string }{
+		// What drivers send unasked.
+		{`client_encoding='\'utf-8\''`, "client_encoding", "UTF8"},      // asyncpg
+		{"client_encoding=SQL_ASCII", "client_encoding", "SQL_ASCII"},   // psql on a terminal in the locale C
+		{"DateStyle=ISO extra_float_digits=3", "DateStyle", "ISO, DMY"}, // JDBC
+		{"TimeZone=Etc/UTC", "TimeZone", "Etc/UTC"},
+		{"intervalStyle=postgres", "IntervalStyle", "postgres"},       // Vert.x
+		{"ssl_renegotiation_limit=0", "ssl_renegotiation_limit", "0"}, // Npgsql
+		{"replication=off geqo=off", "geqo", "off"},                   // libpq
+
+		{`options='-c search_path=a,\\ b -cwork_mem=1MB'`, "search_path", "a, b"},
+		{"options='--statement-timeout=1s -c STATEMENT_TIMEOUT=1.5s'", "statement_timeout", "1500ms"},
+		{"options='-c synchronous_commit=false'", "synchronous_commit", "off"},
+
+		{"timezone=Europe/Berln", "timezone", "22023"},
+		{"client_encoding=LATIN1", "timezone", "22023"},
+		{"statment_timeout=1s", "timezone", "42704"},
+		{"options='-c lc_numeric=de_DE'", "timezone", "0A000"},
+		{"options='-c transaction_read_only=on'", "timezone", "55P02"},
+		{"options='-c search_path=a, b'", "timezone", "42601"},
+		{"options='role=reader'", "timezone", "42601"},
+		{"options='-c role'", "timezone", "42601"},
+		{"options=-e", "timezone", "42601"},
+	} {
+		require.Equal(t, c.want, s.answer(t, "user=root dbname=shop "+c.parameters, "show "+c.setting), c.parameters)
+	}
 }

@@ -50,7 +50,7 @@ func (c *conn) startUp() error {
 	switch {
 	case user == "":
 		return newConnectionEnd(sqlstate.InvalidAuthorization, "no PostgreSQL user name specified in startup packet")
-	case m.Parameters["replication"] != "" && m.Parameters["replication"] != "false":
+	case !slices.Contains([]string{"", "false", "off", "no", "0"}, m.Parameters["replication"]):
 		return newConnectionEnd(sqlstate.FeatureNotSupported, "replication is not supported")
 	}
 	who := c.clientOf(m.Parameters)
@@ -103,7 +103,11 @@ func (c *conn) clientOf(parameters map[string]string) query.Client {
 		client.TLS = &state
 	}
 	if client.Database == "" && parameters["phantom.first_database"] != "on" { // phantom backup and phantom restore set it
-		client.Database = client.User
+		client.Database, client.OrFirstDatabase = client.User, true
+	}
+	// libpq sends the user's name if it was given none. Only psql is let in then: a dump or an application must not get another database.
+	if client.Database == client.User && parameters["application_name"] == "psql" {
+		client.OrFirstDatabase = true
 	}
 	if a, ok := c.net.LocalAddr().(*net.TCPAddr); ok {
 		client.ServerPort, client.ServerAddress = a.Port, a.IP.String()

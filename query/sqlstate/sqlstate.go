@@ -154,7 +154,7 @@ type Error struct {
 	Position int
 	// Schema, Table, Column and Constraint name the object that the error is about, if there is one.
 	Schema, Table, Column, Constraint string
-	// Severity is that of a notice: INFO, NOTICE or WARNING. If it is empty, Success is a NOTICE and other codes are a WARNING.
+	// Severity is that of a notice: DEBUG, LOG, INFO, NOTICE or WARNING. If it is empty, Success is a NOTICE and other codes are a WARNING.
 	Severity string `json:",omitempty"`
 
 	cause error

@@ -300,7 +300,7 @@ func (v *View) DatabaseRows(list []*catalog.Database) [][]value.Value {
 			}
 			add(row{
 				"oid": DatabaseOID(d), "datname": d.Name, "datdba": d.Access.OwnerID(), "datacl": access, "encoding": utf8, "datlocprovider": "c", "datallowconn": true, "datconnlimit": -1,
-				"dattablespace": defaultSpace, "datcollate": "C", "datctype": "C",
+				"dattablespace": defaultSpace, "datcollate": "C", "datctype": CharacterLocale,
 			})
 		}
 	})
@@ -348,3 +348,6 @@ func fillIndexes(w *pgCatalog, add func(row)) {
 		}
 	}
 }
+
+// CharacterLocale is lc_ctype of all databases: the locale in which PostgreSQL too gives all letters of Unicode a case and a class.
+const CharacterLocale = "C.UTF-8"

@@ -281,7 +281,7 @@ func databaseAccess(_ *pgCatalog, v *View, of value.Value) (catalog.ObjectKind, 
 	if of.Kind() != value.Text {
 		return 0, nil, nil
 	}
-	return catalog.DatabaseObject, nil, nil // a name that leads to the first database, or whose first table creates it
+	return catalog.DatabaseObject, nil, nil // a name that leads to the first database, in a cluster with only one
 }
 
 // hasRole implements pg_has_role.

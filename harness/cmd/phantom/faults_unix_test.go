@@ -37,9 +37,9 @@ const (
 func TestShellIsAskedToEnd(t *testing.T) {
 	t.Parallel()
 	at, _ := serving(t)
-	_, errs, status := sqlWith(t, "create table t (k int primary key); insert into t values (1)", at["sql"]+"/shop")
+	_, errs, status := sqlWith(t, "create table t (k int primary key); insert into t values (1)", at["sql"]+"/phantom")
 	require.Zero(t, status, errs)
-	holder, err := pgconn.Connect(t.Context(), "postgres://test@"+at["sql"]+"/shop?sslmode=disable")
+	holder, err := pgconn.Connect(t.Context(), "postgres://test@"+at["sql"]+"/phantom?sslmode=disable")
 	require.NoError(t, err)
 	defer func() { _ = holder.Close(context.WithoutCancel(t.Context())) }()
 	_, err = holder.Exec(t.Context(), "begin; delete from t where k = 1").ReadAll()
@@ -47,7 +47,7 @@ func TestShellIsAskedToEnd(t *testing.T) {
 
 	self, err := os.Executable()
 	require.NoError(t, err)
-	cmd := exec.CommandContext(t.Context(), self, "sql", at["sql"]+"/shop", "-c", "select 1 as one; delete from t where k = 1; select 2")
+	cmd := exec.CommandContext(t.Context(), self, "sql", at["sql"]+"/phantom", "-c", "select 1 as one; delete from t where k = 1; select 2")
 	cmd.Env = append(os.Environ(), commandVar+"=1")
 	in, err := cmd.StdinPipe() // the process ends with it
 	require.NoError(t, err)

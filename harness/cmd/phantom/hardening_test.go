@@ -44,9 +44,7 @@ func TestUsersWithoutRoles(t *testing.T) {
 	require.Contains(t, run("phantom", "create role zed login"), "CREATE ROLE")
 	require.Contains(t, run("zed", "show unknown_databases"), "refused")
 
-	for _, flags := range [][]string{{}, {"--users", users, "--strict-databases=false"}} {
-		_, errs, status := phantom(t, clitest.NoGo, append([]string{"serve", "--data", dir, "--hardened"}, flags...)...)
-		require.Equal(t, cli.StatusBadInput, status)
-		require.Contains(t, errs, "--hardened ")
-	}
+	_, errs, status := phantom(t, clitest.NoGo, "serve", "--data", dir, "--hardened")
+	require.Equal(t, cli.StatusBadInput, status)
+	require.Contains(t, errs, "--hardened ")
 }

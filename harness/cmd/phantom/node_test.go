@@ -188,9 +188,9 @@ func TestServe(t *testing.T) {
 	require.Contains(t, log, "shutting down")
 }
 
-// Clients connect to databases by name, and with --strict-databases the cluster refuses unknown ones.
+// Clients connect to databases by name, and the cluster refuses unknown ones.
 func TestServeDatabases(t *testing.T) {
-	at, stop := serving(t, "--strict-databases")
+	at, stop := serving(t)
 	defer stop()
 	out, errs, status := sqlWith(t, "create database shop;\n\\c shop\ncreate table t (k int);\n\\dt\n\\c phantom\n\\dt\n\\l\n", at["sql"]+"/postgres")
 	require.Zero(t, status, errs)

@@ -108,6 +108,7 @@ func TestRecoverFromMistake(t *testing.T) {
 		t.Run(mistake, func(t *testing.T) {
 			at, _ := serving(t, "--history", "24h")
 			shop, dir := at["sql"]+"/shop", t.TempDir()
+			answerOf(t, at["sql"], "create database shop")
 			answerOf(t, shop, "create table orders (id int primary key, total int); insert into orders values (1, 10), (2, 20)")
 			before := answerOf(t, shop, "select pg_sleep(0.2);\nselect clock_timestamp()")
 			answerOf(t, shop, "select pg_sleep(0.05);\n"+mistake)
@@ -150,6 +151,7 @@ func TestReplayLogOfNode(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
 	at, log, _ := servingWithLog(t)
+	answerOf(t, at["sql"], "create database shop")
 	answerOf(t, at["sql"], "alter role all set log_min_duration_statement = 0")
 	conn, err := pgx.Connect(t.Context(), "postgres://ann@"+at["sql"]+"/shop")
 	require.NoError(t, err)
@@ -168,6 +170,7 @@ func TestReplayLogOfNode(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "node.log")
 	require.NoError(t, os.WriteFile(file, []byte(log.String()), 0o600))
 	other, _ := serving(t)
+	answerOf(t, other["sql"], "create database shop")
 	for _, line := range procedure(t, "monitoring.md", "Replay the log", "node.log", file, "me@copy", "me@"+other["sql"]) {
 		follow(t, line)
 	}

@@ -28,7 +28,7 @@ type accountedSession struct {
 }
 
 func (c *testCluster) connectTo(node int) *accountedSession {
-	config, err := pgconn.ParseConfig("postgres://root@" + sqlAddress(node) + "/root?sslmode=disable")
+	config, err := pgconn.ParseConfig("postgres://root@" + sqlAddress(node) + "/phantom?sslmode=disable")
 	require.NoError(c.t, err)
 	config.DialFunc = func(ctx context.Context, _, address string) (net.Conn, error) { return c.net.Dial(ctx, address) }
 	conn, err := pgconn.ConnectConfig(c.t.Context(), config)

@@ -171,7 +171,6 @@ func TestRestoreLocalKeepsSessionChangesAndOtherSettings(t *testing.T) {
 func TestRefusedInitialValueChangesNothing(t *testing.T) {
 	var s settings.State
 	for name, code := range map[string]sqlstate.Code{
-		"ROLE":                  sqlstate.CannotChangeNow,
 		"session_authorization": sqlstate.CannotChangeNow,
 		"statement_timeout":     sqlstate.InvalidParameterValue,
 		"no_such_setting":       sqlstate.UndefinedObject,

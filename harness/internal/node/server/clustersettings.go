@@ -23,9 +23,6 @@ type clusterSetting struct {
 
 // clusterSettings returns those that the node was started with.
 func (n *server) clusterSettings() (list []*clusterSetting) {
-	if n.config.strict != nil {
-		list = append(list, &clusterSetting{flag: "--strict-databases", apply: n.setStrict, logger: n.logger})
-	}
 	if replicas := n.config.replicas; replicas != 0 {
 		list = append(list, &clusterSetting{flag: "--replicas", logger: n.logger, apply: func(ctx context.Context) error {
 			return n.node.Cluster().SetReplicas(ctx, replicas)
@@ -58,20 +55,4 @@ func (s *clusterSetting) retry(ctx context.Context) {
 			return
 		}
 	}
-}
-
-// setStrict applies --strict-databases to the cluster.
-func (n *server) setStrict(ctx context.Context) error {
-	s := n.node.Engine().Session()
-	defer s.Close(context.WithoutCancel(ctx))
-	change := "alter system set unknown_databases = refused"
-	if !*n.config.strict {
-		r, err := s.Run(ctx, "show unknown_databases")
-		if err == nil && r.Rows[0][0].Text() != "refused" {
-			return nil
-		}
-		change = "alter system set unknown_databases = created"
-	}
-	_, err := s.Run(ctx, change)
-	return err
 }

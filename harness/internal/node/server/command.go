@@ -85,7 +85,6 @@ type config struct {
 	testLoad        bool
 	isHardened      bool
 	namesAudience   audience // who sees statements and the names of tables on the status page
-	strict          *bool    // cluster setting: refuse databases that were never created; nil: unchanged
 	replicas        int      // cluster setting: replicas of each shard; 0: unchanged
 	level           slog.Level
 	json            bool
@@ -199,9 +198,11 @@ func (s *config) newFlagSet() (fs *flag.FlagSet, file, level *string) {
 	fs.Func("shard-size", "`size` above which a shard is split, at least 1MiB; default: 256MiB", cli.Size(&s.node.ShardBytes))
 	fs.DurationVar(&s.node.LoadWindow, "load-window", 10*time.Second, "`duration` over which loads are averaged; a shard is split by a load that lasts three times as long")
 	fs.Func("memory", "memory `size` for caches, memtables and statements, such as 4GiB; default: half of the limit of the machine or container", cli.Size(&s.node.MemoryBytes))
-	fs.BoolFunc("strict-databases", "refuse connections to databases that do not exist; applies to the whole cluster until a node starts with --strict-databases=false", func(text string) error {
+	fs.BoolFunc("strict-databases", "refuse connections to databases that do not exist, which is always on", func(text string) error {
 		strict, err := strconv.ParseBool(text)
-		s.strict = &strict
+		if err == nil && !strict {
+			return errors.New("a database that does not exist is always refused: create it with CREATE DATABASE")
+		}
 		return err
 	})
 	fs.Func("transaction-size", "maximum `size` of a transaction's writes in memory, and so of a single value; default: 256MiB, or a quarter of --memory", cli.Size(&s.node.TransactionBytes))

@@ -14,17 +14,14 @@ import (
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
 
-// applyHardening completes a configuration with --hardened, or returns what contradicts it.
+// applyHardening returns what contradicts --hardened.
 func (s *config) applyHardening() error {
 	switch {
 	case !s.isHardened:
 		return nil
 	case s.users == "":
 		return errors.New("--hardened needs --users: create the file with phantom user " + catalog.FirstRoleName)
-	case s.strict != nil && !*s.strict:
-		return errors.New("--hardened refuses unknown databases: expected no --strict-databases=false")
 	}
-	s.strict = new(true)
 	return nil
 }
 

@@ -73,7 +73,7 @@ func (s *config) flagsNeedingRestart(other *config) (names []string) {
 	}
 	for name, same := range map[string]bool{
 		"sql": s.sql == other.sql, "http": s.http == other.http, "http-open": s.httpOpen == other.httpOpen, "log-json": s.json == other.json,
-		"connections": s.maxConnections == other.maxConnections, "message-size": s.maxMessageBytes == other.maxMessageBytes, "strict-databases": reflect.DeepEqual(s.strict, other.strict),
+		"connections": s.maxConnections == other.maxConnections, "message-size": s.maxMessageBytes == other.maxMessageBytes,
 		"replicas": s.replicas == other.replicas, "hardened": s.isHardened == other.isHardened, "http-names": s.namesAudience == other.namesAudience,
 	} {
 		if !same {

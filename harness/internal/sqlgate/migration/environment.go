@@ -24,8 +24,8 @@ const (
 	nowhere = "/withheld-by-phantom"
 	// decoyPrefix and the name of a variable are the database in the address that replaces its value.
 	decoyPrefix = "withheld_"
-	// PostgreSQL refuses a login with guard as a setting, or as the value of geqo. PhantomDB only warns, so the session is also read-only.
-	// The proxy drops all three.
+	// A server refuses a login with guard as a setting, or as the value of geqo. PhantomDB up to 0.6.0 only warns, so the session is also
+	// read-only. The proxy drops all three.
 	guard       = "phantom_allows_only_the_copy"
 	guardOption = "-c " + guard + "=on -c default_transaction_read_only=on"
 )

@@ -160,9 +160,9 @@ func (a *Authority) EncodeOnce(view *system.View) value.Value {
 // VersionOfRoles returns the roles from which the authority was computed, as all sessions see them.
 func (a *Authority) VersionOfRoles() *catalog.Roles { return a.source.Roles }
 
-// databaseOwner returns the OID of the role that owns a database. root is nil if the database does not exist yet.
+// databaseOwner returns the OID of the role that owns a database.
 func databaseOwner(dir *catalog.Directory, root *catalog.Root) uint32 {
-	if dir != nil && root != nil {
+	if dir != nil {
 		for _, db := range dir.Databases {
 			if db.ID == root.ID() {
 				return db.Access.OwnerID()

@@ -9,7 +9,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/schema/catalogedit"
 	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
@@ -23,18 +22,13 @@ import (
 type ChangeFunc = func(tx *txn.Tx, schema *catalog.Schema) error
 
 // Change runs fn in a transaction of its own, and commits it. It first waits for the locks that the changes of fn need. If fn only adds
-// objects, other nodes may keep using a lease of the old schema. If the database does not exist yet, Change is a dry run.
+// objects, other nodes may keep using a lease of the old schema.
 func (d *Database) Change(ctx context.Context, fn ChangeFunc) error { return d.change(ctx, fn, false) }
 
 // Alter is Change that commits only when no statement uses a lease of the old schema any more, even if fn only adds objects.
 func (d *Database) Alter(ctx context.Context, fn ChangeFunc) error { return d.change(ctx, fn, true) }
 
 func (d *Database) change(ctx context.Context, fn ChangeFunc, endsLeases bool) error {
-	if d.Root() == nil {
-		if err := d.DryRun(ctx, fn); d.Root() == nil { // otherwise it has found that another node has created the database
-			return err
-		}
-	}
 	if _, err := d.cluster.CreateDirectory(ctx); err != nil {
 		return err
 	}
@@ -204,7 +198,7 @@ func (d *Database) abortWriters(ctx context.Context, nodes []txn.NodeID) error {
 
 // commitChange commits a client's transaction that has changed the schema, when no statement uses a lease of the old one any more.
 func (d *Database) commitChange(ctx context.Context, tx *txn.Tx) error {
-	root := atomicptr.Load(&d.root)
+	root := d.root
 	return d.cluster.WithClosedCatalog(ctx, root, root.Subject(), func(barrier *catalog.LeaseBarrier) error {
 		err := barrier.Lock(ctx, tx)
 		if err == nil {
@@ -222,7 +216,7 @@ func (d *Database) commitChange(ctx context.Context, tx *txn.Tx) error {
 // versions any more. Unlike commitChange it does not move the transaction's snapshot, which could abort it. So the transaction
 // cannot remove the lease barrier. Instead limit gets the latest timestamp at which it may commit, for its txn.Lease.
 func (d *Database) CommitTableVersions(ctx context.Context, tx *txn.Tx, limit func(hlc.Timestamp)) error {
-	root := atomicptr.Load(&d.root)
+	root := d.root
 	barrier, err := d.cluster.closeCatalog(ctx, root, root.Subject())
 	if err != nil {
 		return err

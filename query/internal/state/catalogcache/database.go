@@ -29,9 +29,8 @@ type Database struct {
 	Name  string
 	Locks tablelock.Database
 	fence atomicptr.Pointer[string] // the fenceKey of this node
-	// root is the location of the catalog, nil until the database is created.
-	root atomicptr.Pointer[catalog.Root]
-	// empty is the schema of a database that does not exist yet.
+	root  *catalog.Root             // the location of the catalog
+	// empty is the schema for transactions that are older than the database.
 	empty *catalog.Schema
 
 	// schema is the latest schema, and past the one before, or an older one that a transaction has read
@@ -48,19 +47,15 @@ type Database struct {
 	askedStatistics  atomic.Uint64 // see CatchUpStatistics
 }
 
-// NewDatabase returns an empty cache for a database. It stores nothing. root is nil if the database does not exist yet.
+// NewDatabase returns an empty cache for a database. It stores nothing.
 func (c *Cluster) NewDatabase(name string, root *catalog.Root) *Database {
-	d := &Database{runner: c.runner, cluster: c, Name: name, empty: &catalog.Schema{Tables: map[string]*catalog.Table{}, Next: 1}}
-	atomicptr.Store(&d.root, root)
+	d := &Database{runner: c.runner, cluster: c, Name: name, root: root, empty: &catalog.Schema{Tables: map[string]*catalog.Table{}, Next: 1}}
 	d.Locks = tablelock.Database{Runner: c.runner, Root: d.Root, AbortWriters: d.abortWriters}
 	return d
 }
 
-// Root returns the location of the database's catalog, nil if the database does not exist yet.
-func (d *Database) Root() *catalog.Root { return atomicptr.Load(&d.root) }
-
-// NoteCreated records the root of a database that did not exist before.
-func (d *Database) NoteCreated(root *catalog.Root) { atomicptr.CompareAndSwap(&d.root, nil, root) }
+// Root returns the location of the database's catalog.
+func (d *Database) Root() *catalog.Root { return d.root }
 
 // LastSchema returns the latest schema that the node has read, nil if there is none.
 func (d *Database) LastSchema() *catalog.Schema { return atomicptr.Load(&d.schema) }
@@ -112,7 +107,7 @@ func (d *Database) CurrentSchema(ctx context.Context) (schema *catalog.Schema, e
 // HoldLeased makes a transaction that uses ExactSchema fail if a definition, or the ID of one of the tables, changes before its
 // commit. That costs no request while the lease lasts.
 func (d *Database) HoldLeased(tx *txn.Tx, tables []*catalog.Table) error {
-	return atomicptr.Load(&d.root).HoldTablesVouched(tx, tables, &d.leases)
+	return d.root.HoldTablesVouched(tx, tables, &d.leases)
 }
 
 // fenceKey returns the key that the writers of a node hold. It never has a value.
@@ -147,22 +142,15 @@ func (d *Database) GiveUpLease(at hlc.Timestamp) (until hlc.Timestamp) {
 }
 
 // SchemaFor returns the tables that a transaction sees. For the same version it returns the same *catalog.Schema, as the
-// plan cache compares pointers. A writer must hold the versions of its tables. A database that does not exist yet has an
-// empty schema, and a dropped one gives an error.
+// plan cache compares pointers. A writer must hold the versions of its tables. A transaction that is older than the
+// database gets an empty schema. A dropped database gives an error.
 func (d *Database) SchemaFor(ctx context.Context, tx *txn.Tx) (*catalog.Schema, error) {
-	root := atomicptr.Load(&d.root)
-	if root == nil {
-		var err error
-		if root, err = d.findRoot(ctx, tx); err != nil || root == nil {
-			return d.empty, err
-		}
-	}
-	s, err := root.LoadSince(ctx, tx, d.SchemaOfVersion, atomicptr.Load(&d.schema))
+	s, err := d.root.LoadSince(ctx, tx, d.SchemaOfVersion, atomicptr.Load(&d.schema))
 	if errors.Is(err, catalog.ErrDropped) && tx.ReadsFollowers() {
 		return d.empty, nil // a read of the past, before the database was created
 	}
 	if errors.Is(err, catalog.ErrDropped) {
-		if exists, err := d.exists(ctx, root); exists || err != nil {
+		if exists, err := d.exists(ctx); exists || err != nil {
 			return d.empty, err // likewise: the transaction began before
 		}
 		return nil, sqlstate.New(sqlstate.UndefinedDatabase, "database %q has been dropped", d.Name)
@@ -210,9 +198,9 @@ func (d *Database) remember(s *catalog.Schema) *catalog.Schema {
 }
 
 // exists reports whether the database exists now, whatever an older transaction sees.
-func (d *Database) exists(ctx context.Context, root *catalog.Root) (found bool, err error) {
+func (d *Database) exists(ctx context.Context) (found bool, err error) {
 	err = d.runner.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
-		_, err := root.Load(ctx, tx, d.SchemaOfVersion)
+		_, err := d.root.Load(ctx, tx, d.SchemaOfVersion)
 		found = err == nil
 		if errors.Is(err, catalog.ErrDropped) {
 			return nil
@@ -220,27 +208,6 @@ func (d *Database) exists(ctx context.Context, root *catalog.Root) (found bool, 
 		return err
 	})
 	return found, err
-}
-
-// IsCreated reports whether a database that did not exist when its sessions connected has been created since.
-func (d *Database) IsCreated(ctx context.Context) (created bool, err error) {
-	err = d.runner.Run(ctx, txn.TxOptions{Level: txn.Strict, Set: true, ReadOnly: true}, func(tx *txn.Tx) error {
-		root, err := d.findRoot(ctx, tx)
-		created = root != nil
-		return err
-	})
-	return created, err
-}
-
-// findRoot looks up a database that did not exist when its sessions connected, and stores its root in d. It returns
-// nil if the database still does not exist.
-func (d *Database) findRoot(ctx context.Context, tx *txn.Tx) (*catalog.Root, error) {
-	dir, err := d.cluster.directoryIn(ctx, tx)
-	if err != nil || dir.Databases[d.Name] == nil {
-		return nil, err
-	}
-	atomicptr.CompareAndSwap(&d.root, nil, dir.Databases[d.Name].Root())
-	return atomicptr.Load(&d.root), nil
 }
 
 // SchemaOfVersion returns a version of the schema if it is in schema or past, and nil otherwise.
@@ -253,17 +220,16 @@ func (d *Database) SchemaOfVersion(version uint64) *catalog.Schema {
 	return nil
 }
 
-// RenewLease begins a lease of the schema that a transaction sees, unless the database does not exist yet or a change is
+// RenewLease begins a lease of the schema that a transaction sees, unless it is older than the database or a change is
 // under way. It also reads the gates of table locks, which the transaction needs before it uses a table.
 //
 // It can move the read timestamp of a strict transaction, which must then read the schema again.
 func (d *Database) RenewLease(ctx context.Context, tx *txn.Tx, s *catalog.Schema) error {
-	root := atomicptr.Load(&d.root)
-	if root == nil || s == d.empty {
+	if s == d.empty {
 		return nil
 	}
 	d.cluster.noteNeed(&d.leases.usage, tx)
-	return renewLease(ctx, &d.leases, d.runner, tx, root, s, &d.Locks.Gates)
+	return renewLease(ctx, &d.leases, d.runner, tx, d.root, s, &d.Locks.Gates)
 }
 
 // Refresh reloads the schema and ends the node's lease of it, so that a session sees its own change of

@@ -287,7 +287,7 @@ func (c *Cluster) observeCluster(ctx context.Context, tx *txn.Tx, o *observation
 // reports which leases it has renewed. For the others the caller must read the catalog.
 func (c *Cluster) renewByRelay(ctx context.Context, d *Database) (schema, directory bool) {
 	root, began := d.Root(), time.Now()
-	if root == nil || !c.relays() {
+	if !c.relays() {
 		return false, false
 	}
 	o, _ := c.observe(ctx, root.ID()) // the caller meets the error again

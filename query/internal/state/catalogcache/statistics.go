@@ -32,12 +32,12 @@ func (d *Database) Statistics(ctx context.Context) *catalog.AllStatistics {
 
 // refreshStatistics loads newer statistics if they are due within some time.
 func (d *Database) refreshStatistics(ctx context.Context, within time.Duration) {
-	now, due, root := d.runner.Client.ClusterTime().UnixNano(), d.statisticsDue.Load(), atomicptr.Load(&d.root)
-	if now+int64(within) >= due && root != nil && d.statisticsDue.CompareAndSwap(due, now+int64(statisticsAge)) {
+	now, due := d.runner.Client.ClusterTime().UnixNano(), d.statisticsDue.Load()
+	if now+int64(within) >= due && d.statisticsDue.CompareAndSwap(due, now+int64(statisticsAge)) {
 		isFirst := atomicptr.Load(&d.latestStatistics) == nil
 		d.loadStatistics(ctx, txn.TxOptions{Followers: true, Background: true}, nil, false)
 		// A follower's snapshot may be older than a database that was just restored with its statistics.
-		if loaded := atomicptr.Load(&d.latestStatistics); isFirst && loaded != nil && loaded.Epoch == 0 && root != catalog.First {
+		if loaded := atomicptr.Load(&d.latestStatistics); isFirst && loaded != nil && loaded.Epoch == 0 && d.root != catalog.First {
 			d.loadStatistics(ctx, txn.TxOptions{ReadOnly: true, Background: true}, nil, false)
 		}
 	}
@@ -46,8 +46,8 @@ func (d *Database) refreshStatistics(ctx context.Context, within time.Duration) 
 // CatchUpStatistics loads the statistics if another node has a later epoch, so that its work gets the same plans here. Only the first
 // caller with an epoch does.
 func (d *Database) CatchUpStatistics(ctx context.Context, epoch uint64) {
-	known, asked, root := atomicptr.Load(&d.latestStatistics), d.askedStatistics.Load(), atomicptr.Load(&d.root)
-	if (known == nil || known.Epoch < epoch) && asked < epoch && root != nil && d.askedStatistics.CompareAndSwap(asked, epoch) {
+	known, asked := atomicptr.Load(&d.latestStatistics), d.askedStatistics.Load()
+	if (known == nil || known.Epoch < epoch) && asked < epoch && d.askedStatistics.CompareAndSwap(asked, epoch) {
 		d.loadStatistics(ctx, txn.TxOptions{ReadOnly: true}, nil, false)
 	}
 }

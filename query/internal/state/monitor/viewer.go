@@ -42,7 +42,7 @@ func (v Viewer) maySee(login uint32) bool { return v.hasPrivilegesOf(login, moni
 // databaseName returns name, or the name of the first database if a client has named none.
 func (v Viewer) databaseName(name string) string { return cmp.Or(name, v.FirstName) }
 
-// DatabaseOID returns the OID of a database as a cell of system.RowsOf: nil if the database does not exist yet.
+// DatabaseOID returns the OID of a database as a cell of system.RowsOf: nil if no database has the name.
 func (v Viewer) DatabaseOID(name string) any {
 	name = v.databaseName(name)
 	for _, db := range v.Databases {

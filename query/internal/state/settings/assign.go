@@ -58,6 +58,11 @@ func Check(name, text string, explicit bool) (string, error) {
 		return "", sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for parameter %q: %q", name, text).
 			With("", "The default is "+cmp.Or(k.initial, "empty")+". Some values that PostgreSQL accepts are not supported.")
 	}
+	if k.limit != nil {
+		if hint := k.limit(shown); hint != "" {
+			return "", sqlstate.New(sqlstate.FeatureNotSupported, "value %q of parameter %q is not supported", text, name).With("", hint)
+		}
+	}
 	return shown, nil
 }
 

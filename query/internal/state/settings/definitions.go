@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
+	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -27,7 +28,9 @@ type definition struct {
 type rule struct {
 	// check returns the value as it is shown, and false if it is invalid. Without check the setting
 	// cannot be changed.
-	check     func(text string) (string, bool)
+	check func(text string) (string, bool)
+	// limit returns why a valid value is refused, and what to write instead. It returns "" for a supported value, and may be nil.
+	limit     func(text string) (hint string)
 	kind      string   // bool, integer, string or enum
 	unit      string   // the unit of an integer setting
 	low, high string   // the bounds of an integer setting
@@ -53,12 +56,13 @@ var inOrder = func() []definition {
 		{"deadlock_timeout", "1s", "The duration of a statement from which log_lock_waits looks for a wait.", logging, millisecondsFrom(1)},
 		{"log_lock_waits", "off", "Whether long waits for locks are logged.", logging, boolRule},
 		{"log_min_duration_statement", "-1", "The duration from which statements are logged. -1 logs none.", logging, millisecondsFrom(-1)},
-		{"application_name", "", "The name of the client, for statistics and logs.", logging, rule{check: func(text string) (string, bool) { return text, true }, kind: "string"}},
+		{"application_name", "", "The name of the client, for statistics and logs.", logging, anyString},
 		{"autovacuum", "off", "Always off: old row versions are removed without a vacuum process.", preset, rule{kind: "bool"}},
+		{"backslash_quote", "safe_encoding", "Whether a backslash can escape a quote.", legacyCompatibility, oneOf("safe_encoding", "on", "off").only("safe_encoding", "on")},
 		{"bytea_output", "hex", "The output format of bytea values.", behaviour, synonyms("hex")},
 		{"check_function_bodies", "on", "Whether the body of a new function is checked.", behaviour, boolRule},
-		{"client_encoding", "UTF8", "The character set of the client.", format, synonyms("UTF8", "utf-8", "unicode").withKind("string")},
-		{"client_min_messages", "notice", "The message levels that are sent to the client.", behaviour, synonyms("notice", "warning", "error", "log", "debug1", "debug2", "debug3", "debug4", "debug5")},
+		{"client_encoding", "UTF8", "The character set of the client.", format, rule{check: checkEncoding, kind: "string"}},
+		{minMessagesSetting, "notice", "The message levels that are sent to the client.", behaviour, rule{check: checkMessageLevel, kind: "enum", values: messageLevels}},
 		{"DateStyle", "ISO, MDY", "The display format of dates, and the field order of date input.", format, rule{kind: "string", check: parseDateStyle}},
 		{"default_table_access_method", "heap", "The default access method of new tables.", behaviour, synonyms("heap").withKind("string")},
 		{"default_tablespace", "", "The default tablespace of new tables.", behaviour, synonyms("", "pg_default").withKind("string")},
@@ -74,7 +78,10 @@ var inOrder = func() []definition {
 		{"join_filter", "on", "Whether joins push runtime filters down to their scans.", planning, boolRule},
 		{"join_strategy", plan.Cheapest.String(), "How joins move rows between shards.", planning, rule{check: checkJoinStrategy, kind: "string"}},
 		{"lc_collate", "C", "The collation locale. Strings are sorted in byte order.", preset, rule{kind: "string"}},
-		{"lc_ctype", "C", "The character classification locale that the catalog shows.", preset, rule{kind: "string"}},
+		{"lc_ctype", system.CharacterLocale, "The character classification locale. All letters of Unicode have a case.", preset, rule{kind: "string"}},
+		{"lc_monetary", "C", "The locale of monetary amounts.", format, localeRule},
+		{"lc_numeric", "C", "The locale of numbers in to_char and to_number.", format, localeRule},
+		{"lc_time", "C", "The locale of the names of days and months.", format, localeRule},
 		{"log_destination", "stderr", "Where the node writes its log.", logging, rule{kind: "string"}},
 		{"logging_collector", "off", "Whether the node writes log files.", logging, rule{kind: "bool"}},
 		{MaxConnections, "0", "The maximum number of connections to the node. 0 means no limit.", preset, rule{kind: "integer"}},
@@ -92,6 +99,9 @@ var inOrder = func() []definition {
 		{"server_version_num", "150000", "The value of server_version as an integer.", preset, rule{kind: "integer", low: "150000", high: "150000"}},
 		{"standard_conforming_strings", "on", "Whether string literals treat backslashes literally.", legacyCompatibility, synonyms("on", "true", "yes", "1").withKind("bool")},
 		{Forwarding, "on", "Whether a whole transaction may run at the leaseholder of its rows.", behaviour, boolRule},
+		{"plpgsql.check_asserts", "on", "Whether ASSERT is checked.", behaviour, boolRule.only("on")},
+		{"plpgsql.extra_errors", "none", "The doubtful constructs that are errors.", behaviour, anyString.only("none")},
+		{"plpgsql.variable_conflict", "error", "What a name of both a variable and a column means. A function chooses with #variable_conflict.", behaviour, oneOf("error", "use_variable", "use_column").only("error")},
 		{"pg_trgm.similarity_threshold", "0.3", "The least similarity for the operator %.", behaviour, fraction()},
 		{"pg_trgm.strict_word_similarity_threshold", "0.5", "The least similarity for the operator <<%.", behaviour, fraction()},
 		{"pg_trgm.word_similarity_threshold", "0.6", "The least similarity for the operator <%.", behaviour, fraction()},
@@ -103,8 +113,9 @@ var inOrder = func() []definition {
 		{"transaction_deferrable", "", "Whether the transaction is DEFERRABLE, which has no effect. It is set by SET TRANSACTION.", behaviour, rule{kind: "bool"}},
 		{"transaction_isolation", "", "The isolation level of the transaction. It is set by SET TRANSACTION.", behaviour, rule{kind: "enum", values: isolation.values}},
 		{"transaction_read_only", "", "Whether the transaction is read-only. It is set by SET TRANSACTION.", behaviour, rule{kind: "bool"}},
-		{UnknownDatabases, "", "How to treat connections to a database that was never created. It is set by ALTER SYSTEM.", preset, rule{kind: "enum", values: []string{"created", "refused", "shared"}}},
-		{"xmloption", "content", "Has no effect: XML values are parsed as content.", behaviour, oneOf("content", "document")},
+		{UnknownDatabases, "", "Connections to a database that does not exist are refused. In format 1 all names share one database.", preset, rule{kind: "enum", values: []string{"refused", "shared"}}},
+		{"xmlbinary", "base64", "How binary values are encoded in XML.", behaviour, oneOf("base64", "hex").only("base64")},
+		{"xmloption", "content", "How XML values are parsed.", behaviour, oneOf("content", "document").only("content")},
 		{"verify", "off", "Whether results are compared with those of the reference evaluator.", "Developer Options", boolRule},
 	}
 	list = append(list, unusedSettings()...)
@@ -131,7 +142,7 @@ var byName = func() map[string]definition {
 		definitions[strings.ToLower(s.name)] = s
 	}
 	for _, name := range []string{Role, SessionAuthorization} { // which SHOW ALL leaves out
-		definitions[name] = definition{name: name, rule: rule{check: func(text string) (string, bool) { return text, true }, kind: "string"}}
+		definitions[name] = definition{name: name, rule: anyString}
 	}
 	definitions[Role] = definition{name: Role, initial: NoRole, rule: definitions[Role].rule}
 	return definitions
@@ -150,13 +161,31 @@ func synonyms(list ...string) rule {
 	}}
 }
 
-// oneOf returns a rule that accepts any of the given strings, ignoring case.
+// oneOf returns a rule that accepts any of the given strings, ignoring case. on and off have the spellings of a Boolean.
 func oneOf(list ...string) rule {
 	return rule{kind: "enum", values: list, check: func(text string) (string, bool) {
-		text = strings.ToLower(text)
-		return text, slices.Contains(list, text)
+		onOff, isBool := ParseOnOff(text)
+		for _, s := range list {
+			if strings.EqualFold(s, text) || (isBool && s == onOff) {
+				return s, true
+			}
+		}
+		return "", false
 	}}
 }
+
+// only returns the rule with the values that describe what the server does. The others would change results.
+func (r rule) only(supported ...string) rule {
+	r.limit = func(text string) string {
+		if slices.Contains(supported, text) {
+			return ""
+		}
+		return "Leave it out, or write " + supported[0] + "."
+	}
+	return r
+}
+
+var anyString = rule{kind: "string", check: func(text string) (string, bool) { return text, true }}
 
 // intRange returns a rule that accepts the integers from low to high.
 func intRange(low, high int) rule {
@@ -204,28 +233,13 @@ var timeUnits = []struct {
 	long time.Duration
 }{{"d", 24 * time.Hour}, {"h", time.Hour}, {"min", time.Minute}, {"s", time.Second}, {"ms", time.Millisecond}}
 
-var timeout = rule{kind: "integer", unit: "ms", low: "0", high: strconv.Itoa(1<<31 - 1), check: checkTimeout}
+var timeout = millisecondsFrom(0)
 
 // millisecondsFrom returns the rule of a duration that may be written with a fraction, such as 0.5s.
 func millisecondsFrom(low int) rule {
-	r := rule{kind: "integer", unit: "ms", low: strconv.Itoa(low), high: timeout.high}
+	r := rule{kind: "integer", unit: "ms", low: strconv.Itoa(low), high: strconv.Itoa(1<<31 - 1)}
 	r.check = r.checkQuantity
 	return r
-}
-
-// checkTimeout normalizes a duration to the largest unit without a fraction, as SHOW prints it. Without a unit it is in
-// milliseconds.
-func checkTimeout(text string) (string, bool) {
-	d, ok := ParseDuration(text)
-	if d == 0 {
-		return "0", ok
-	}
-	for _, u := range timeUnits {
-		if d%u.long == 0 {
-			return strconv.FormatInt(int64(d/u.long), 10) + u.name, ok
-		}
-	}
-	return "", false
 }
 
 // checkStaleness validates and normalizes read_staleness: a duration, or autoStaleness.
@@ -233,7 +247,7 @@ func checkStaleness(text string) (string, bool) {
 	if strings.EqualFold(text, autoStaleness) {
 		return autoStaleness, true
 	}
-	return checkTimeout(text)
+	return timeout.check(text)
 }
 
 // autoStaleness is the value of read_staleness for reads that are as recent as followers can serve by

@@ -28,7 +28,7 @@ type State struct {
 func (s *State) Now() Values { return s.current }
 
 // Change sets a setting, or resets it if set is false. An empty name resets all but role and session_authorization. A change of
-// session_authorization also resets role. A local change ends with the transaction. text must have passed Check.
+// session_authorization also ends SET ROLE. A local change ends with the transaction. text must have passed Check.
 func (s *State) Change(name, text string, set, local bool) {
 	if !s.inTransaction && s.pendingUndo == nil {
 		s.pendingUndo = new(s.afterCommit)
@@ -41,7 +41,8 @@ func (s *State) Change(name, text string, set, local bool) {
 		s.custom = s.custom.with(name, "", true)
 	}
 	if name == SessionAuthorization {
-		s.Change(Role, "", false, local)
+		_, hasInitialRole := s.initial[Role]
+		s.Change(Role, NoRole, set && hasInitialRole, local)
 	}
 	if !set {
 		text, set = s.initial[name]
@@ -65,18 +66,22 @@ func (s *State) Lookup(name string) (shown, text string, err error) {
 	return shown, text, err
 }
 
-// SetInitial checks and sets a setting at the start of the session. RESET restores this value.
+// SetInitial checks and sets a setting at the start of the session. RESET restores this value. The caller checks privileges.
 func (s *State) SetInitial(name, text string) error {
 	name = strings.ToLower(name)
-	if IsRoleSetting(name) {
-		return sqlstate.New(sqlstate.CannotChangeNow, "parameter %q cannot be set at login", name).With("", "Use SET ROLE.")
+	if name == SessionAuthorization { // PostgreSQL ignores it, and the session keeps the stronger role
+		return sqlstate.New(sqlstate.CannotChangeNow, "parameter %q cannot be set at login", name).With("", "Set role instead.")
 	}
 	text, err := Check(name, text, true)
-	if err == nil {
-		s.initial = s.initial.with(name, text, true)
-		s.current, s.afterCommit = s.initial, s.initial
+	if err != nil {
+		return err
 	}
-	return err
+	if name == dateStyleSetting {
+		text = completeDateStyle(text, s.initial.Get(name))
+	}
+	s.initial = s.initial.with(name, text, true)
+	s.current, s.afterCommit = s.initial, s.initial
+	return nil
 }
 
 // Override gives a setting another value until the caller calls restore.

@@ -28,7 +28,7 @@ func unusedSettings() (list []definition) {
 		case "enum":
 			r = oneOf(strings.Split(f[4], ",")...)
 		case "string":
-			r.check = func(text string) (string, bool) { return text, true }
+			r = anyString
 		default:
 			r.check = r.checkQuantity
 		}

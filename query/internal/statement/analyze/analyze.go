@@ -19,9 +19,6 @@ import (
 // Run reads tables in transactions of its own, and stores their statistics. The planner of this node uses them at once,
 // and those of others when they next read the statistics.
 func Run(ctx context.Context, r *runner.Runner, db *catalogcache.Database, tables []*catalog.Table) (err error) {
-	if db.Root() == nil {
-		return nil
-	}
 	found := map[*catalog.Table]*catalog.Statistics{}
 	for _, t := range tables {
 		if found[t], err = collectStatistics(ctx, r, t, 1); err != nil {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -55,7 +54,7 @@ func (ch *Change) runDatabaseCommand(ctx context.Context, command string) error 
 		return ch.commentOnDatabase(ctx, n.GetCommentStmt())
 	case n.GetAlterDatabaseStmt() != nil:
 		s := n.GetAlterDatabaseStmt()
-		return ch.alterDatabase(ctx, s.Dbname, func(db *catalog.Database) error { return ch.checkDatabaseOptions(nil, db, s.Options) })
+		return ch.alterDatabase(ctx, s.Dbname, func(*catalog.Database) error { return checkDatabaseOptions(nil, s.Options) })
 	case n.GetAlterDatabaseSetStmt() != nil:
 		return ch.setDatabaseDefaults(ctx, n.GetAlterDatabaseSetStmt().Dbname, n.GetAlterDatabaseSetStmt().Setstmt)
 	case n.GetAlterRoleSetStmt() != nil:
@@ -65,7 +64,7 @@ func (ch *Change) runDatabaseCommand(ctx context.Context, command string) error 
 }
 
 // createDatabase runs CREATE DATABASE: it adds the database to the directory, for the current role or the given OWNER. It
-// fails if the name exists, or if unknown names lead to a shared database.
+// fails if the name exists, or may have been one of the first database.
 func (ch *Change) createDatabase(ctx context.Context, s *pgquery.CreatedbStmt) error {
 	a, err := ch.Host.Authority(ctx)
 	if err != nil {
@@ -84,13 +83,12 @@ func (ch *Change) createDatabase(ctx context.Context, s *pgquery.CreatedbStmt) e
 	db := catalog.Database{Name: s.Dbname, Access: access}
 	var template *catalog.Database
 	err = ch.Cluster.ChangeDirectory(ctx, func(tx *txn.Tx, dir *catalog.Directory) (next *catalog.Directory, err error) {
-		ch.notices = nil
 		if first := dir.First(); dir.Unknown == catalog.UnknownShared && dir.Databases[s.Dbname] == nil {
 			// Clients that connect by this name would find an empty database instead of their tables.
-			return nil, sqlstate.New(sqlstate.NotInPrerequisiteState, "cannot create database %q while its name leads to database %q, as unknown ones do in this cluster", s.Dbname, first.Name).
-				With("", fmt.Sprintf("To make this name refer to the tables of %[1]q, use ALTER DATABASE %[1]q RENAME TO %[2]q. To treat unknown names as empty databases, use ALTER SYSTEM SET unknown_databases = created.", first.Name, s.Dbname))
+			return nil, sqlstate.New(sqlstate.NotInPrerequisiteState, "cannot create database %q, because its name has led to database %q in this cluster", s.Dbname, first.Name).
+				With("", fmt.Sprintf("To make this name refer to the tables of %[1]q, use ALTER DATABASE %[1]q RENAME TO %[2]q. To create empty databases, first run ALTER SYSTEM SET unknown_databases = refused.", first.Name, s.Dbname))
 		}
-		if err := ch.checkDatabaseOptions(dir, &db, s.Options); err != nil {
+		if err := checkDatabaseOptions(dir, s.Options); err != nil {
 			return nil, err
 		}
 		if dir.Databases[s.Dbname] != nil {
@@ -122,40 +120,6 @@ func templateOf(dir *catalog.Directory, s *pgquery.CreatedbStmt) *catalog.Databa
 
 func errDatabaseExists(name string) error {
 	return sqlstate.New(sqlstate.DuplicateDatabase, "database %q already exists", name)
-}
-
-// ensureSessionDatabase creates the session's database if it does not exist. It is called before the first table is created.
-// Creating it needs a superuser or CREATEDB.
-func (ch *Change) ensureSessionDatabase(ctx context.Context) error {
-	if ch.DB.Root() != nil {
-		return nil
-	}
-	a, err := ch.Host.Authority(ctx)
-	if err != nil {
-		return err
-	}
-	if !a.Super && (a.Role == nil || !a.Role.CreateDB) {
-		return acl.Denied("permission denied to create database")
-	}
-	var db *catalog.Database
-	created := false
-	err = ch.Cluster.ChangeDirectory(ctx, func(tx *txn.Tx, dir *catalog.Directory) (next *catalog.Directory, err error) {
-		created = false // this can run again
-		if db = dir.Databases[ch.DB.Name]; db != nil {
-			return nil, nil
-		}
-		created = true
-		db, next, err = dir.Create(ctx, tx, catalog.Database{Name: ch.DB.Name, Access: catalog.OwnedBy(a.ID())})
-		return next, err
-	})
-	if err != nil {
-		return runner.ErrOfPreparation(ctx, err)
-	}
-	ch.DB.NoteCreated(db.Root())
-	if created {
-		ch.Host.Notice(sqlstate.New(sqlstate.Success, "created database %q", ch.DB.Name))
-	}
-	return nil
 }
 
 // dropDatabase runs DROP DATABASE. It refuses the session's own database and the cluster's first one. Other sessions in the
@@ -207,10 +171,7 @@ func (ch *Change) withClosedDatabase(ctx context.Context, db *catalog.Database, 
 }
 
 // isInDatabase reports whether the session's database is db.
-func (ch *Change) isInDatabase(db *catalog.Database) bool {
-	root := ch.DB.Root()
-	return root != nil && root.ID() == db.ID
-}
+func (ch *Change) isInDatabase(db *catalog.Database) bool { return ch.DB.Root().ID() == db.ID }
 
 // renameDatabase runs ALTER DATABASE ... RENAME TO. It fails while the database has sessions, unless it is the cluster's first.
 func (ch *Change) renameDatabase(ctx context.Context, s *pgquery.RenameStmt) error {
@@ -325,102 +286,23 @@ func (ch *Change) changedDefaults(defaults map[string]string, set *pgquery.Varia
 	return next, err
 }
 
-// alterSystem runs ALTER SYSTEM. The only setting of the whole cluster is unknown_databases.
+// alterSystem runs ALTER SYSTEM. The only setting of the whole cluster is unknown_databases, which older nodes and createDatabase read.
 func (ch *Change) alterSystem(ctx context.Context, s *pgquery.VariableSetStmt) error {
 	if strings.ToLower(s.Name) != settings.UnknownDatabases {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "ALTER SYSTEM is only supported for %s", settings.UnknownDatabases).
 			With("", "Other settings of a node are flags of phantom serve.")
 	}
-	answer := catalog.UnknownCreated
-	if s.Kind == pgquery.VariableSetKind_VAR_SET_VALUE && len(s.Args) == 1 {
-		var ok bool
-		if answer, ok = catalog.ParseUnknown(settings.ValueText(s.Args[0])); !ok {
-			return sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for parameter %q: %q", settings.UnknownDatabases, settings.ValueText(s.Args[0])).
-				With("", "Available values: created, refused, shared.")
+	if s.Kind == pgquery.VariableSetKind_VAR_SET_VALUE {
+		text := settings.AssignedText(s.Name, s.Args)
+		if answer, ok := catalog.ParseUnknown(text); !ok || answer != catalog.UnknownRefused {
+			return sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for parameter %q: %q", settings.UnknownDatabases, text).
+				With("", "The only value is refused. Create each database with CREATE DATABASE.")
 		}
 	}
 	return ch.Cluster.ChangeDirectory(ctx, func(tx *txn.Tx, dir *catalog.Directory) (*catalog.Directory, error) {
-		if dir.Unknown == answer {
+		if dir.Unknown == catalog.UnknownRefused {
 			return nil, nil
 		}
-		return dir.SetUnknownPolicy(tx, answer)
+		return dir.SetUnknownPolicy(tx, catalog.UnknownRefused)
 	})
-}
-
-// checkDatabaseOptions checks the options of CREATE DATABASE, or with a nil dir those of ALTER DATABASE. No option
-// changes db.
-func (ch *Change) checkDatabaseOptions(dir *catalog.Directory, db *catalog.Database, options []*pgquery.Node) error {
-	for _, n := range options {
-		o := n.GetDefElem()
-		text, given := optionText(o.Arg)
-		if !given { // DEFAULT
-			continue
-		}
-		if err := ch.checkDatabaseOption(dir, db, o.Defname, text); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// optionText returns the value of an option as a string, and false for DEFAULT.
-func optionText(n *pgquery.Node) (string, bool) {
-	switch v := n.GetNode().(type) {
-	case *pgquery.Node_String_:
-		return v.String_.Sval, true
-	case *pgquery.Node_Integer:
-		return strconv.Itoa(int(v.Integer.Ival)), true
-	case *pgquery.Node_Float:
-		return v.Float.Fval, true
-	case *pgquery.Node_Boolean:
-		return strconv.FormatBool(v.Boolean.Boolval), true
-	case *pgquery.Node_TypeName:
-		names := v.TypeName.Names
-		return names[len(names)-1].GetString_().GetSval(), true
-	}
-	return "", false
-}
-
-// templateDatabases are PostgreSQL's template databases. Both mean an empty database.
-var templateDatabases = []string{"template0", "template1"}
-
-// byteOrderLocales are the locales that sort strings in byte order, which is the only order supported.
-var byteOrderLocales = []string{"c", "posix", "c.utf-8", "c.utf8"}
-
-// checkDatabaseOption checks one option, and does not change db. It accepts options of PostgreSQL only with the values that describe
-// every database here. For a locale other than C it adds a notice.
-func (ch *Change) checkDatabaseOption(dir *catalog.Directory, db *catalog.Database, name, text string) error {
-	lower := strings.ToLower(text)
-	switch name {
-	case "owner", "strategy", "collation_version", "locale_provider":
-	case "template":
-		if slices.Contains(templateDatabases, text) {
-			return nil
-		}
-		if dir != nil && dir.Databases[text] == nil {
-			return sqlstate.New(sqlstate.UndefinedDatabase, "template database %q does not exist", text).SuggestName(text, catalogcache.DatabaseNames(dir))
-		}
-	case "encoding":
-		if _, err := settings.Check("client_encoding", text, true); err != nil && text != "6" { // PostgreSQL's number of UTF8
-			return sqlstate.New(sqlstate.FeatureNotSupported, "encoding %q is not supported", text).With("", "All databases use UTF8. Convert the data on the client.")
-		}
-	case "lc_collate", "lc_ctype", "locale", "icu_locale":
-		if !slices.Contains(byteOrderLocales, lower) {
-			ch.notices = append(ch.notices, sqlstate.New(sqlstate.Success, "%s is C instead of %q: strings are sorted in byte order", name, text))
-		}
-	case "tablespace":
-		if lower != "pg_default" {
-			return sqlstate.New(sqlstate.UndefinedObject, "tablespace %q does not exist", text)
-		}
-	case "connection_limit", "allow_connections", "is_template":
-		if on, ok := settings.ParseOnOff(text); ok {
-			text = on
-		}
-		if usual := map[string]string{"connection_limit": "-1", "allow_connections": "on", "is_template": "off"}[name]; text != usual {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "%s of a database is only supported as %s", strings.ReplaceAll(name, "_", " "), usual)
-		}
-	default:
-		return sqlstate.New(sqlstate.SyntaxError, "option %q not recognized", name)
-	}
-	return nil
 }

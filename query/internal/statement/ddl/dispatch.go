@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -47,26 +46,15 @@ func (ch *Change) dispatch(ctx context.Context, command string) (filled int, err
 		err = ch.createIndex(ctx)
 	case n.GetDropStmt().GetConcurrent() && ch.Runner.SupportsFormat(meta.FormatTableVersions):
 		err = ch.withNamedLocks(ctx, ch.dropIndexConcurrently)
-	case ownerToRole(n) != nil:
+	case ownerToRole(n) != nil, n.GetCreateFunctionStmt() != nil:
 		err = ch.changeTables(ctx, ch.catalogChange(ctx))
 	case ch.onlyMovesRows():
 		err = ch.withNamedLocks(ctx, ch.moveRows)
 	case n.GetAlterTableStmt() != nil:
 		err = ch.alterTable(ctx)
-	case n.GetCreateFunctionStmt() != nil:
-		if err = ch.ensureSessionDatabase(ctx); err == nil {
-			err = ch.changeTables(ctx, ch.catalogChange(ctx))
-		}
 	case n.GetCreateSeqStmt() != nil, n.GetCreateSchemaStmt() != nil:
-		if err = ch.ensureSessionDatabase(ctx); err == nil {
-			err = ch.changeSchema(ctx, ch.catalogChange(ctx))
-		}
+		err = ch.changeSchema(ctx, ch.catalogChange(ctx))
 	default:
-		if changesPublicSchema(n) {
-			if err = ch.ensureSessionDatabase(ctx); err != nil {
-				return 0, err
-			}
-		}
 		if err = ch.changeTables(ctx, ch.catalogChange(ctx)); errors.Is(err, errRewrite) { // a type is dropped with a column of a key
 			err = ch.Host.InTransaction(ctx, func() error { return ch.changeSchemaInBlock(ctx) })
 		}
@@ -75,20 +63,6 @@ func (ch *Change) dispatch(ctx context.Context, command string) (filled int, err
 		}
 	}
 	return filled, err
-}
-
-// changesPublicSchema reports whether a statement changes the schema public or default privileges, which even a database that does
-// not exist yet shows.
-func changesPublicSchema(n *pgquery.Node) bool {
-	var names []*pgquery.Node
-	if g := n.GetGrantStmt(); g.GetObjtype() == pgquery.ObjectType_OBJECT_SCHEMA {
-		names = g.Objects
-	} else if d := n.GetDropStmt(); d.GetRemoveType() == pgquery.ObjectType_OBJECT_SCHEMA {
-		names = d.Objects
-	}
-	altered, _ := alteredSchemaName(n)
-	return altered == catalog.PublicNamespace || n.GetAlterDefaultPrivilegesStmt() != nil ||
-		slices.ContainsFunc(names, func(n *pgquery.Node) bool { return n.GetString_().GetSval() == catalog.PublicNamespace })
 }
 
 // catalogChange returns the function that runs the statement, for statements that only change the catalog.

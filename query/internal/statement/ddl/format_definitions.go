@@ -19,7 +19,7 @@ import (
 // the schema with which the statement began. In format 1 only defaults can be stored, which requireDefaultFormat checks.
 func (ch *Change) requireDefinitionFormat(ctx context.Context, tx *txn.Tx, before *catalog.Schema) error {
 	format := max(ch.Runner.Format(), meta.FormatViews)
-	if format >= meta.Format || ch.DB.Root() == nil || !mayStoreSQL(ch.node) {
+	if format >= meta.Format || !mayStoreSQL(ch.node) {
 		return nil
 	}
 	after, err := ch.reloadSchema(ctx, tx, before)

@@ -117,7 +117,7 @@ func alterMode(n *pgquery.Node) lock.Mode {
 
 // withNamedLocks calls run, which changes the catalog in transactions of its own, under the statement's namedLocks.
 func (ch *Change) withNamedLocks(ctx context.Context, run func(ctx context.Context) error) error {
-	if ch.DB.Root() == nil || !ch.Runner.SupportsFormat(meta.FormatLockModes) {
+	if !ch.Runner.SupportsFormat(meta.FormatLockModes) {
 		return run(ctx)
 	}
 	return ch.DB.Locks.Holding(ctx, func(ctx context.Context, h *tablelock.Holder) (err error) {

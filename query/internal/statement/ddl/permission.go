@@ -29,9 +29,6 @@ func (ch *Change) permitChange(ctx context.Context, schema *catalog.Schema) erro
 	if a.Role == nil { // a new object would have no owner
 		return acl.Denied("permission denied: the session's role was dropped, or may no longer be assumed")
 	}
-	if ch.DB.Root() == nil && a.Role.CreateDB { // the first table creates the database, which is the role's own
-		return nil
-	}
 	p := schemaPermit{a, schema, ch.currentDatabase()}
 	if err := ch.permitByKind(p); err != nil {
 		return err
@@ -120,9 +117,9 @@ func (p schemaPermit) alterSchema(name string) error {
 
 // currentDatabase returns the directory's entry of the session's database, or one with only a name if it is not known.
 func (ch *Change) currentDatabase() *catalog.Database {
-	if dir, root := ch.Cluster.LastDirectory(), ch.DB.Root(); dir != nil && root != nil {
+	if dir := ch.Cluster.LastDirectory(); dir != nil {
 		for _, db := range dir.Databases {
-			if db.ID == root.ID() {
+			if ch.isInDatabase(db) {
 				return db
 			}
 		}

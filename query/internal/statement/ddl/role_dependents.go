@@ -92,7 +92,7 @@ func (c *roleChange) refuseDependentsIn(ctx context.Context, dir *catalog.Direct
 
 // schemaOf returns the schema of a database, with the changes that the session's transaction has made.
 func (c *roleChange) schemaOf(ctx context.Context, root *catalog.Root) (*catalog.Schema, error) {
-	if own := c.change.DB.Root(); own != nil && own.ID() == root.ID() {
+	if c.change.DB.Root().ID() == root.ID() {
 		return c.change.Host.SchemaFor(ctx, c.tx)
 	}
 	return root.Load(ctx, c.tx, nil)

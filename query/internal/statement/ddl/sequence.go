@@ -145,7 +145,7 @@ func (ch *Change) alterSequenceIn(ctx context.Context, tx *txn.Tx, schema *catal
 func (ch *Change) returnUnusedNumbers(ctx context.Context, name *pgquery.RangeVar) error {
 	root, schema := ch.DB.Root(), ch.Host.LatestSchema()
 	q := schema.Sequence(syntax.RelationName(schema, name))
-	if root == nil || q == nil {
+	if q == nil {
 		return nil
 	}
 	if key := root.SequenceKey(q); ch.Host.Tx() != nil && ch.Host.Tx().Wrote(key, key+"\x00") {

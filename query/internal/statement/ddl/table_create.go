@@ -15,8 +15,7 @@ import (
 // no session may keep using the old catalog.
 var errShadows = errors.New("the new table may shadow a table in another schema")
 
-// createTable runs CREATE TABLE outside a transaction block, and then creates the table's shards. It first creates the session's
-// database if that does not exist yet.
+// createTable runs CREATE TABLE outside a transaction block, and then creates the table's shards.
 func (ch *Change) createTable(ctx context.Context) error {
 	var t *catalog.Table
 	closed := false
@@ -25,14 +24,6 @@ func (ch *Change) createTable(ctx context.Context) error {
 			return errShadows
 		}
 		return err
-	}
-	if ch.DB.Root() == nil {
-		if err := ch.DB.DryRun(ctx, ch.withPreparation(ctx, create)); err != nil {
-			return err
-		}
-		if err := ch.ensureSessionDatabase(ctx); err != nil {
-			return err
-		}
 	}
 	err := ch.changeSchema(ctx, create)
 	if errors.Is(err, errShadows) {

@@ -46,16 +46,8 @@ func (ch *Change) fillInTransaction(ctx context.Context, hasRows bool, fill func
 	})
 }
 
-// reserveLoadID reserves a table ID in a transaction of its own. It returns 0 if the database does not exist.
+// reserveLoadID reserves a table ID in a transaction of its own.
 func (ch *Change) reserveLoadID(ctx context.Context) (id uint32, err error) {
-	if CreateTableAsOf(ch.node) != nil {
-		if err := ch.ensureSessionDatabase(ctx); err != nil {
-			return 0, err
-		}
-	}
-	if ch.DB.Root() == nil {
-		return 0, nil
-	}
 	err = ch.DB.Change(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
 		err := ch.permitChange(ctx, ch.Host.UnderSearchPath(schema))
 		if err == nil { // with the IDs of the open transaction, so that the table's group belongs to this database for good

@@ -58,24 +58,8 @@ func (ch *Change) changeSchemaInBlock(ctx context.Context) error {
 }
 
 // beginSchemaChange returns the schema that a statement of the transaction block is about to change. It locks the tables that
-// the statement names. For a CREATE it creates the session's database if that does not exist yet.
+// the statement names.
 func (ch *Change) beginSchemaChange(ctx context.Context) (*catalog.Schema, error) {
-	if ch.node.GetCreateStmt() != nil || ch.node.GetCreateSeqStmt() != nil || ch.node.GetCreateSchemaStmt() != nil || ch.node.GetViewStmt() != nil || ch.node.GetCreateFunctionStmt() != nil || CreateTableAsOf(ch.node) != nil ||
-		typeStatementOf(ch.node).creates || ch.node.GetCreateExtensionStmt() != nil || routineCommand(ch.node) != "" {
-		if err := ch.ensureSessionDatabase(ctx); err != nil {
-			return nil, err
-		}
-	}
-	if ch.DB.Root() == nil {
-		schema, err := ch.DB.SchemaFor(ctx, ch.Host.Tx())
-		if err != nil {
-			return nil, err
-		}
-		if ch.DB.Root() == nil { // no other node has created the database either, so there is nothing to change
-			schema = ch.Host.UnderSearchPath(schema)
-			return schema, ch.permitChange(ctx, schema)
-		}
-	}
 	schema, err := ch.Overlay.Edit(ctx, ch.DB, ch.Host.Tx())
 	if err == nil {
 		schema, err = ch.prepareSchemaChange(ctx, ch.Host.Tx(), schema)

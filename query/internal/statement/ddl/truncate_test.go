@@ -15,7 +15,9 @@ import (
 // TRUNCATE CASCADE needs a new ID for each table, also at the end of the block of IDs that its database has.
 func TestTruncateCascadeReservesIDs(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s, err := sqltest.Boot(t, 1, 0).Engines[0].Connect(t.Context(), query.Client{User: "ann", Database: "shop"}, func(*sqlstate.Error) {}, nil)
+		e := sqltest.Boot(t, 1, 0).Engines[0]
+		run(t, e.Session(), "create database shop")
+		s, err := e.Connect(t.Context(), query.Client{User: "ann", Database: "shop"}, func(*sqlstate.Error) {}, nil)
 		require.NoError(t, err)
 		defer s.Close(t.Context())
 		run(t, s, "create table parent (id int primary key)")

@@ -17,9 +17,6 @@ import (
 // createView runs CREATE VIEW outside a transaction block. If the view replaces or hides another relation, it first waits for the
 // statements that use the old definition.
 func (ch *Change) createView(ctx context.Context) error {
-	if err := ch.ensureSessionDatabase(ctx); err != nil {
-		return err
-	}
 	err := ch.changeSchema(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
 		old := schema.Table(binder.NewRelationName(schema, ch.node.GetViewStmt().View))
 		t, err := ch.createViewIn(ctx, tx, schema)

@@ -54,14 +54,11 @@ func (f *frame) raise(ctx context.Context, s *plpgsql.Raise) error {
 	}
 	e := sqlstate.New(code, "%s", message).With(options["detail"], options["hint"])
 	e.Schema, e.Table, e.Column, e.Constraint = options["schema"], options["table"], options["column"], options["constraint"]
-	switch s.Level {
-	case "exception":
+	if s.Level == "exception" {
 		return e
-	case "debug", "log": // clients do not receive these levels by default
-	default:
-		e.Severity = strings.ToUpper(s.Level)
-		f.host.Notice(e)
 	}
+	e.Severity = strings.ToUpper(s.Level)
+	f.host.Notice(e)
 	return nil
 }
 
