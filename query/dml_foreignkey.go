@@ -139,12 +139,12 @@ func (f *foreignKeys) AddRow(ctx context.Context, t *catalog.Table, old, next []
 // addReferences queues the checks for the keys that the new version of a row refers to, and the old one did not. It also
 // queues the searches for conflicts.
 func (f *foreignKeys) addReferences(ctx context.Context, t *catalog.Table, old, next []value.Value) error {
-	if err := f.addConflictChecks(ctx, t, old, next); err != nil || next == nil || f.ignores(t) {
+	if err := f.addConflictChecks(ctx, t, old, next); err != nil || next == nil {
 		return err
 	}
 	for i := range t.ForeignKeys {
 		k := &t.ForeignKeys[i]
-		if old != nil && rowwriter.SameColumns(k.Columns, old, next) {
+		if f.ignores(t, catalog.KeySide{ID: k.ID}) || (old != nil && rowwriter.SameColumns(k.Columns, old, next)) {
 			continue
 		}
 		refers, err := refersToRow(t, k, next)
@@ -175,11 +175,11 @@ func (f *foreignKeys) addReferences(ctx context.Context, t *catalog.Table, old, 
 // addRemovedKeys queues the checks for the referenced keys that a row loses by a delete or an update. If the primary key is
 // among them and checks may take no locks, it deletes the row's existence key, so that transactions that refer to the row conflict.
 func (f *foreignKeys) addRemovedKeys(ctx context.Context, t *catalog.Table, row changedRow, moves bool) error {
-	if f.ignores(t) {
-		return nil
-	}
 	released := false
 	for _, r := range enforcedReferences(f.schema, t) {
+		if f.ignores(t, r.ReferencedSide()) {
+			continue
+		}
 		old, next := row.before, row.after
 		if moves && declared(r).References == r.References { // for a key to the partition itself, a row that leaves is gone
 			next = nil
@@ -490,9 +490,9 @@ func (f *foreignKeys) finishUpTo(ctx context.Context, position int) error {
 	return nil
 }
 
-// ignores reports whether changes of a table enforce no foreign keys. In PostgreSQL these are triggers, and are disabled like them.
-func (f *foreignKeys) ignores(t *catalog.Table) bool {
-	return !f.validates && (t.ForeignKeysOff || f.session.actsAsReplica())
+// ignores reports whether changes of a table skip a side of a foreign key. In PostgreSQL that is a trigger, and is disabled like one.
+func (f *foreignKeys) ignores(t *catalog.Table, side catalog.KeySide) bool {
+	return !f.validates && (t.IsDisabled(side) || f.session.actsAsReplica())
 }
 
 // isDeferred reports whether a foreign key is checked at the commit.

@@ -67,4 +67,6 @@ const (
 	FormatLeaseRelay        = 6 // a node renews its leases of the catalog through another one
 	FormatLogicalSizes      = 6 // a shard's replicated state has the bytes of its rows
 	FormatAccounts          = 6 // the response to a call says where its handler has spent the time, and nodes report their resources
+
+	FormatKeySides = 7 // DISABLE TRIGGER ALL turns off single foreign keys of a table
 )

@@ -209,6 +209,9 @@ func parseTable(r *txn.Row) (*Table, error) {
 // table is the first one of a group, the caller must create its shards. Concurrent transactions that use the tables of its foreign
 // keys fail.
 func (s *Schema) Create(tx *txn.Tx, t *Table, by Method, buckets int, shard []int) (created *Table, next *Schema, err error) {
+	if s, err = s.keepNewKeysOn(tx, nil, t); err != nil {
+		return nil, nil, err
+	}
 	c := *t
 	next = s.nextVersion()
 	if c.Number, err = next.newRelationNumber(); err != nil {
@@ -329,6 +332,9 @@ func (s *Schema) assignID(t *Table, by Method, buckets int, shard []int) (err er
 // Alter replaces the definition old of a table by t, and returns the next schema. It drops the sequences of dropped columns,
 // and makes concurrent transactions that use the table fail.
 func (s *Schema) Alter(tx *txn.Tx, old, t *Table) (next *Schema, err error) {
+	if s, err = s.keepNewKeysOn(tx, old, t); err != nil {
+		return nil, err
+	}
 	if next, err = s.withoutTable(tx, old); err == nil {
 		err = errors.Join(next.dropOwnedSequences(tx, old, t), s.outdateReferenced(tx, old, t))
 	}

@@ -49,7 +49,7 @@ type Table struct {
 	Access *Access `json:",omitempty"`
 	// ManualStatistics is true if only ANALYZE collects its statistics: the option autovacuum_enabled is off.
 	ManualStatistics bool `json:",omitempty" wire:"optional"`
-	// ForeignKeysOff says that changes of its rows enforce no foreign keys, after DISABLE TRIGGER ALL. It needs format 5.
+	// ForeignKeysOff says that changes of its rows enforce no foreign keys, after DISABLE TRIGGER ALL in format 5 or 6.
 	ForeignKeysOff bool `json:",omitempty" wire:"optional"`
 	// WholeTypes says that its checks, indexes and generated columns follow all rules for bpchar and collations. Without it they
 	// keep those of format 3, by which their stored results were computed. It needs meta.FormatWholeTypes.
@@ -88,6 +88,8 @@ type rareParts struct {
 	Security *RowSecurity `json:",omitempty"`
 	// Clauses may be nil.
 	Clauses *Clauses `json:",omitempty"`
+	// DisabledKeys are those that DISABLE TRIGGER ALL has turned off. The list is immutable, and needs meta.FormatKeySides.
+	DisabledKeys []KeySide `json:",omitempty" wire:"optional"`
 }
 
 // IndexCommentPrefix begins the key in Table.Comments of an index that has the name of a constraint. Without that key the two share a comment.

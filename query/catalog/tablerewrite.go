@@ -57,6 +57,9 @@ func (s *Schema) FinishMove(ctx context.Context, tx *txn.Tx, old, to *Table) (ne
 // schedules the removal of the old rows. The caller writes the new rows in the same transaction.
 func (s *Schema) Rekey(ctx context.Context, tx *txn.Tx, old, t *Table) (to *Table, next *Schema, err error) {
 	s.needLock(old, lock.KeyExclusive)
+	if s, err = s.keepNewKeysOn(tx, old, t); err != nil {
+		return nil, nil, err
+	}
 	if next, err = s.withoutTable(tx, old); err != nil {
 		return nil, nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
+	"github.com/phantomdb/phantomdb/query/internal/schema/inheritance"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 )
@@ -182,7 +183,7 @@ func (b *ddlBinder) enableTriggers(a *Alteration, c *pgquery.AlterTableCmd) erro
 	disabled := c.Subtype == pgquery.AlterTableType_AT_DisableTrigAll || c.Subtype == pgquery.AlterTableType_AT_DisableTrigUser ||
 		c.Subtype == pgquery.AlterTableType_AT_DisableTrig
 	if c.Subtype == pgquery.AlterTableType_AT_DisableTrigAll || c.Subtype == pgquery.AlterTableType_AT_EnableTrigAll {
-		b.turnForeignKeys(a, disabled) // they are triggers for PostgreSQL
+		b.turnForeignKeys(a, b.schema.KeySides(b.schema.Table(t.QualifiedName()), t), disabled) // they are triggers for PostgreSQL
 	}
 	if c.Name != "" && t.Trigger(c.Name) < 0 {
 		return sqlstate.New(sqlstate.UndefinedObject, "trigger %q for table %q does not exist", c.Name, t.Name)
@@ -207,17 +208,31 @@ func (b *ddlBinder) enableTriggers(a *Alteration, c *pgquery.AlterTableCmd) erro
 	return nil
 }
 
-// turnForeignKeys turns the foreign keys from and to a table off or on, and those of its partitions with them.
-func (b *ddlBinder) turnForeignKeys(a *Alteration, off bool) {
-	t := a.Table
-	if len(b.schema.Related(t))+len(t.ForeignKeys) == 0 && (off || !t.ForeignKeysOff) {
+// turnForeignKeys turns sides of foreign keys off or on in a table, and what its partitions have for them.
+func (b *ddlBinder) turnForeignKeys(a *Alteration, sides []catalog.KeySide, off bool) {
+	t, disabled := a.Table, slices.Clone(a.Table.DisabledKeys)
+	if old := b.schema.Table(t.QualifiedName()); t.ForeignKeysOff && off {
+		disabled = b.schema.KeySides(old, old)
+	}
+	disabled = slices.DeleteFunc(disabled, func(side catalog.KeySide) bool { return slices.Contains(sides, side) })
+	if off {
+		disabled = append(disabled, sides...)
+	}
+	// An enabling parent clears the flag of a partition: in the formats that set it, a parent disables all keys of its partitions.
+	t.ForeignKeysOff, t.DisabledKeys = false, disabled
+	if a.only || sides == nil {
 		return
 	}
-	t.ForeignKeysOff = off
-	if !a.only {
-		a.passToPartitions(ChildCommand{run: func(h *heir) error {
-			h.binder.turnForeignKeys(h.a, off)
-			return nil
-		}})
-	}
+	a.passToPartitions(ChildCommand{run: func(h *heir) error {
+		var inherited []catalog.KeySide
+		for _, side := range sides {
+			if side.Referrer != 0 {
+				inherited = append(inherited, side)
+			} else if id, found := inheritance.Counterpart(h.binder.schema.PartitionParent(h.t), h.t, side.ID); found {
+				inherited = append(inherited, catalog.KeySide{ID: id})
+			}
+		}
+		h.binder.turnForeignKeys(h.a, inherited, off)
+		return nil
+	}})
 }

@@ -91,3 +91,35 @@ func TestBoundDefinitionsWaitForTheirFormat(t *testing.T) {
 		play(t, s, succeeding("create view by_key_again as select a, b from t group by a"))
 	})
 }
+
+// Format 6 has one flag for all foreign keys of a table. A new key waits for the raise, and is then enforced beside the disabled ones.
+func TestNewKeysOfDisabledTablesWaitForFormat7(t *testing.T) {
+	waiting := []string{
+		"alter table sale add foreign key (buyer) references buyer", "create table stock (shop int references shop)",
+		"alter table visit add buyer int references buyer, alter shop type bigint", "alter table p attach partition p1 default",
+	}
+	violates := []string{"!23503"}
+	virtualtime.Test(t, func(t *testing.T) {
+		w := sqltest.BootWith(t, 1, 2, func(o *cluster.Options) { o.Format = 6 })
+		s := w.Engines[0].Session()
+		defer s.Close(t.Context())
+		sqltest.RunEach(t, s, "create table shop (id int primary key)", "create table buyer (id int primary key)", "insert into shop values (1), (2)",
+			"create table sale (shop int references shop, buyer int)", "create table visit (shop int references shop)",
+			"create table p (id int primary key) partition by list (id)", "create table child (id int references p)", "create table p1 (id int primary key references shop)")
+		for _, table := range []string{"shop", "sale", "visit", "p1"} {
+			sqltest.RunEach(t, s, "alter table "+table+" disable trigger all", "alter table "+table+" add check (true)")
+			assert.True(t, w.Table(t, table).ForeignKeysOff, table)
+		}
+		for _, sql := range waiting {
+			_, err := s.Run(t.Context(), sql)
+			assert.ErrorContains(t, err, "upgrade", sql)
+		}
+		w.RaiseFormat(t, 7)
+		sqltest.RunEach(t, s, waiting...)
+		play(t, s, []step{
+			{"insert into sale values (1, null), (7, null)", nil}, {"insert into sale values (null, 7)", violates}, {"insert into visit values (null, 7)", violates},
+			{"insert into stock values (2)", nil}, {"delete from shop where id = 1", nil}, {"delete from shop where id = 2", violates},
+			{"insert into p values (7)", nil}, {"insert into child values (7)", nil}, {"delete from p", violates},
+		})
+	})
+}

@@ -173,7 +173,7 @@ func (ch *Change) truncatedTables(tx *txn.Tx, schema *catalog.Schema, s *pgquery
 
 // permitForeignKeysOff checks an ENABLE or DISABLE TRIGGER ALL that concerns foreign keys.
 func (ch *Change) permitForeignKeysOff(ctx context.Context, old, t *catalog.Table) error {
-	if old.ForeignKeysOff == t.ForeignKeysOff {
+	if old.ForeignKeysOff == t.ForeignKeysOff && slices.Equal(old.DisabledKeys, t.DisabledKeys) {
 		return nil
 	}
 	if !ch.Runner.SupportsFormat(meta.FormatReplicaRole) {
