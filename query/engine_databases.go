@@ -124,7 +124,7 @@ func (e *Engine) gatesOf(id uint32) (list []*tablelock.Gates) {
 // newDatabase returns the engine's in-memory state for a database. It stores nothing.
 func newDatabase(e *Engine, name string, root *catalog.Root) *database {
 	d := &database{Database: e.cluster.NewDatabase(name, root), users: map[*Session]func(){}}
-	d.archive = &archive.Server{Node: e.runner.Node, Client: e.runner.Client, Cover: e.runner.CreateShards, Catalog: d.ArchiveCatalog(), Done: e.noteBackup}
+	d.archive = &archive.Server{Node: e.runner.Node, Client: e.runner.Client, Cover: e.runner.CreateShards, Catalog: d.ArchiveCatalog(e.validateForeignKeys), Done: e.noteBackup}
 	return d
 }
 

@@ -6,12 +6,15 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/archive"
 	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/statement/consistency"
+	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
 )
 
 // backupProcedure is the procedure that phantom backup and phantom restore call, with a command and its message: CALL
@@ -65,6 +68,29 @@ func (e *Engine) runBackupCommand(ctx context.Context, d *database, command stri
 		r, err := e.checker.Step(ctx, *at)
 		return r, nil, d.AsSQL(err)
 	})
+}
+
+// validateForeignKeys is a catalogcache.KeyValidator. A new session gives it the time zone.
+func (e *Engine) validateForeignKeys(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table) error {
+	s := e.Session()
+	defer s.Close(ctx)
+	f := &foreignKeys{session: s, tx: tx, schema: schema, plannedAt: tx.At(), immediate: true, validates: true}
+	t = t.Copy()
+	t.Indexes = nil // no exclusion constraint is new
+	var columns []int
+	for _, k := range t.ForeignKeys {
+		columns = append(columns, k.Columns...)
+	}
+	err := rowwriter.ScanColumns(ctx, e.runner, tx, t, columns, 0, t.Group.Buckets, func(rows [][]value.Value) (err error) {
+		for i := 0; err == nil && i < len(rows); i++ {
+			err = f.AddRow(ctx, t, nil, rows[i])
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return f.Finish(ctx)
 }
 
 // OnBackup makes the engine call done when one of its clients has completed a backup of the whole cluster, with the time of the snapshot.

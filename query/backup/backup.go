@@ -26,6 +26,8 @@ type CreateOptions struct {
 	AsOf time.Time
 	// Full reads and stores all ranges, even if earlier backups have them.
 	Full bool
+	// Keep makes Create remove all but the latest Keep backups of the same cluster and Database, as Prune does. Default: it removes none.
+	Keep int
 	// Workers is how many ranges are read at a time. Default: 4.
 	Workers int
 	// Progress is called after each range with the progress of the backup.
@@ -42,11 +44,17 @@ const (
 
 // Create writes a backup of the cluster to a directory. It creates the directory if necessary.
 func Create(ctx context.Context, n Node, dir string, o CreateOptions) (*Manifest, error) {
+	if o.Keep > 0 && !o.AsOf.IsZero() {
+		return nil, errors.New("backup: Keep could remove a backup of the past at once: expected no AsOf")
+	}
 	f, unlock, err := openForWriting(dir)
 	if err != nil {
 		return nil, err
 	}
 	m, err := f.createLocked(ctx, n, &o)
+	if err == nil && o.Keep > 0 {
+		err = f.prune(o.Keep, new(m.scope()))
+	}
 	return m, errors.Join(err, unlock())
 }
 
@@ -75,12 +83,12 @@ func (f *Folder) createLocked(ctx context.Context, n Node, o *CreateOptions) (*M
 	f.rewrite = o.Full
 	t := &backupRun{node: n, options: o, sink: f, knownRanges: known, addToJournal: j.add}
 	m, err := t.run(ctx, func(s *archive.Snapshot) error {
+		if names, err := f.latestFirst(); err == nil && o.AsOf.IsZero() {
+			t.lastName = names[0]
+		}
 		last, err := f.Manifest("")
 		if err != nil {
 			return nil //nolint:nilerr // there is no backup, or o.Full ignores it
-		}
-		if o.AsOf.IsZero() {
-			t.lastName = last.Name
 		}
 		if last.Cluster != s.Cluster {
 			return fmt.Errorf("backup: %s has backups of cluster %#x, not of this cluster (%#x): use another directory", f.dir, last.Cluster, s.Cluster)
@@ -296,6 +304,12 @@ func (t *backupRun) copyRange(ctx context.Context, r Range, add func(Range)) err
 
 // nameLayout is the time format of backup names, which sort by time.
 const nameLayout = "20060102T150405.000Z"
+
+// isTime reports whether a name is one that a backup gets.
+func isTime(name string) bool {
+	_, err := time.Parse(nameLayout, name)
+	return err == nil
+}
 
 // nameAfter returns the name of a backup taken at a time. It sorts after the last one's even if the clock was set back since, or a
 // restore would take that for the latest.

@@ -12,8 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// Constraints are enforced after a restore. A table that is restored alone has no foreign keys: the tables that it referred
-// to may have other rows now.
+// Constraints are enforced after a restore. A bare table has no foreign keys.
 func TestRestoreConstraints(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		e := boot(t, 1, 1)
@@ -30,7 +29,7 @@ func TestRestoreConstraints(t *testing.T) {
 			require.Equal(t, code, sqlstate.Of(err), "%s: %v", sql, err)
 		}
 
-		_, err = backup.Restore(t.Context(), e[0], open(t, dir), backup.RestoreOptions{Table: "c", As: "c_before"})
+		_, err = backup.Restore(t.Context(), e[0], open(t, dir), backup.RestoreOptions{Table: "c", As: "c_before", Bare: true})
 		require.NoError(t, err)
 		fails(e[0], "insert into c_before values (200, 1, 1)", sqlstate.CheckViolation)
 		ask(t, e[0], "insert into c_before values (2, 2, 9)", "drop table c", "delete from p")

@@ -12,7 +12,7 @@
 //
 // A folder holds any number of backups of one cluster. They share equal blocks, so each backup after the first
 // stores only ranges that have changed. Still, none depends on another to be restored, and any can be removed
-// with [Prune]. The manifest has a checksum, and is written once all blocks are durable: without a manifest
+// with [Prune], which counts the backups of the cluster and of each database apart. The manifest has a checksum, and is written once all blocks are durable: without a manifest
 // there is no backup.
 //
 // A backup to a stream is a tar archive of the same files, with the manifest at the end.

@@ -143,7 +143,7 @@ func (f *Folder) Names() (names []string, err error) {
 			names = append(names, file.Name())
 		}
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, manifestSuffix) })
+	names = slices.DeleteFunc(names, func(name string) bool { return !f.isManifest(name) })
 	for i, name := range names {
 		names[i] = strings.TrimSuffix(name, manifestSuffix)
 	}
@@ -151,20 +151,49 @@ func (f *Folder) Names() (names []string, err error) {
 	return names, nil
 }
 
+// isManifest reports whether a file is a manifest, perhaps a damaged or a renamed one. Dumps of other programs have the same extension.
+func (f *Folder) isManifest(file string) bool {
+	name, ok := strings.CutSuffix(file, manifestSuffix)
+	if !ok || isTime(name) || f.file != nil {
+		return ok
+	}
+	r, err := os.Open(filepath.Join(f.dir, file))
+	if err != nil {
+		return true // readManifest reports it
+	}
+	defer r.Close()
+	head := make([]byte, len(manifestHead))
+	_, err = io.ReadFull(r, head)
+	return err == nil && string(head) == manifestHead
+}
+
 // Manifest returns the manifest of a backup, with an empty name that of the latest. It returns ErrUnfinished if the folder
 // has no complete backup.
 func (f *Folder) Manifest(name string) (*Manifest, error) {
-	names, err := f.Names()
+	names, err := f.latestFirst()
 	switch {
 	case err != nil:
 		return nil, err
-	case len(names) == 0:
-		return nil, fmt.Errorf("backup: %s: %w", f.dir, ErrUnfinished)
 	case name == "":
-		name = names[len(names)-1]
+		name = names[0]
 	case !slices.Contains(names, name):
 		return nil, fmt.Errorf("backup %s does not exist in %s; available: %s", name, f.dir, strings.Join(names, ", "))
 	}
+	return f.readManifest(name)
+}
+
+// latestFirst returns the names of the backups by their age, and then those that were renamed. It returns ErrUnfinished if there are none.
+func (f *Folder) latestFirst() ([]string, error) {
+	names, err := f.Names()
+	if err == nil && len(names) == 0 {
+		err = fmt.Errorf("backup: %s: %w", f.dir, ErrUnfinished)
+	}
+	slices.Reverse(names)
+	renamed := slices.DeleteFunc(slices.Clone(names), isTime)
+	return append(slices.DeleteFunc(names, func(name string) bool { return !isTime(name) }), renamed...), err
+}
+
+func (f *Folder) readManifest(name string) (*Manifest, error) {
 	b, err := f.read(name + manifestSuffix)
 	if err != nil {
 		return nil, fmt.Errorf("backup: %w", err)
@@ -194,7 +223,7 @@ func (f *Folder) put(digest, data []byte) (int64, error) {
 		return 0, nil
 	}
 	name := f.blockPath(digest)
-	if err := os.MkdirAll(filepath.Dir(name), 0o750); err != nil {
+	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return 0, fmt.Errorf("backup: %w", err)
 	}
 	return int64(len(data)), writeFileAtomically(name, data)
@@ -234,11 +263,15 @@ func syncDir(name string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// finish completes the backup: it syncs the directories of its blocks, and then writes the manifest durably.
+// finish completes the backup: it syncs the directories of its blocks, and then writes the manifest durably. It changes m.Name if
+// another backup has that, as one of another database as of the same time does.
 func (f *Folder) finish(m *Manifest) error {
-	b, err := m.encode()
+	names, err := f.Names()
 	if err != nil {
 		return err
+	}
+	for slices.Contains(names, m.Name) {
+		m.Name = nameAfter(m.Name, m.Time)
 	}
 	// Sync the blocks before the manifest exists. Some may come from an interrupted backup, which may
 	// not have synced their directories.
@@ -254,6 +287,10 @@ func (f *Folder) finish(m *Manifest) error {
 			return err
 		}
 	}
+	b, err := m.encode()
+	if err != nil {
+		return err
+	}
 	if err := writeFileAtomically(filepath.Join(f.dir, m.Name+manifestSuffix), b); err != nil {
 		return err
 	}
@@ -266,7 +303,7 @@ func openForWriting(dir string) (f *Folder, unlock func() error, err error) {
 	if err := checkLocal(dir); err != nil {
 		return nil, nil, err
 	}
-	if err := os.MkdirAll(dir, 0o750); err != nil {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, nil, fmt.Errorf("backup: %w", err)
 	}
 	if f, err = Open(dir); err != nil {
@@ -290,7 +327,8 @@ func (f *Folder) lock() (unlock func() error, err error) {
 		return nil, fmt.Errorf("backup: %w", err)
 	}
 	files = slices.DeleteFunc(files, func(e fs.DirEntry) bool { return e.Name() == "lost+found" }) // in the root of a new volume
-	ours := slices.ContainsFunc(files, func(e fs.DirEntry) bool { return e.Name() == lockName })
+	info, err := os.Lstat(filepath.Join(f.dir, lockName))
+	ours := err == nil && info.Mode().IsRegular() && info.Size() == 0 // locking empties the file
 	if !ours && len(files) > 0 {
 		return nil, fmt.Errorf("backup: %s is not empty (it contains %s): expected a backup directory or an empty directory", f.dir, files[0].Name())
 	}

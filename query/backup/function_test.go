@@ -66,7 +66,7 @@ func TestRestoredTableBringsItsFunctions(t *testing.T) {
 		require.ErrorContains(t, restore("whole", "whole"), "function public.allows(")
 		require.ErrorContains(t, restore("part", "part"), "table part needs relation public.parts")
 		require.NoError(t, restore("parts", "parts"))
-		require.NoError(t, restore("members", "members"))
+		ask(t, to, "create table members (id int)", "insert into members values (1)")
 		require.ErrorContains(t, restore("notes", "notes"), "keeper (owner of function is_member)")
 		require.Equal(t, "0", ask(t, to, "select count(*) from pg_proc where proname in ('is_member', 'allows')"))
 		ask(t, to, "create role keeper", "alter table members owner to keeper")

@@ -55,8 +55,8 @@ type Range struct {
 	Bytes  int64  `json:"bytes,omitempty"`
 }
 
-// manifestSuffix is the file name extension of manifests.
-const manifestSuffix = ".backup"
+// manifestSuffix is the file name extension of manifests, and manifestHead how they begin.
+const manifestSuffix, manifestHead = ".backup", `{"format":`
 
 // encode returns the file: one line with the manifest, and one with its checksum.
 func (m *Manifest) encode() ([]byte, error) {

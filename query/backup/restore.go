@@ -16,12 +16,15 @@ import (
 
 // RestoreOptions configures Restore. A zero field selects its default.
 type RestoreOptions struct {
-	// Name is the name of the backup. Default: the latest.
+	// Name is the name of the backup. Default: the latest that has Database.
 	Name string
 	// Database is the database to restore, as a new one. With Table, it is the database that has the
 	// table, which is restored into the first database of the cluster. As is the new name; default: the
 	// old one. Without Database everything in the backup is restored, into an empty cluster.
 	Database, Table, As string
+	// Bare restores a table without its foreign keys, triggers and policies, and a table or a database without what belongs to roles
+	// that the cluster lacks. By default a restore fails, and changes nothing, unless it can restore all of these.
+	Bare bool
 	// Verify reads the restored rows before they become visible, and compares them with the backup.
 	Verify bool
 	// Workers is how many blocks are written at a time. Default: 16.
@@ -45,6 +48,9 @@ func Restore(ctx context.Context, n Node, from *Folder, o RestoreOptions) (*Mani
 	r, err := newRestoreRun(from, n, &o)
 	if err != nil {
 		return nil, err
+	}
+	if o.Table != "" && !o.Bare {
+		r.request.Version = archive.VersionTableRules
 	}
 	workers := workersOrDefault(o.Workers, defaultWriters)
 	// Check all blocks before the first write. Which blocks a table or a database needs is only known
@@ -108,7 +114,7 @@ type restoreRun struct {
 // newRestoreRun reads the manifest and the catalog of a backup, and builds the request of a restore. It fills in the
 // defaults of o.Database and o.As.
 func newRestoreRun(from *Folder, n Node, o *RestoreOptions) (*restoreRun, error) {
-	m, err := from.Manifest(o.Name)
+	m, err := from.manifestToRestore(o.Name, o.Database)
 	if err != nil {
 		return nil, err
 	}
@@ -118,10 +124,13 @@ func newRestoreRun(from *Folder, n Node, o *RestoreOptions) (*restoreRun, error)
 	if o.As = cmp.Or(o.As, o.Table, o.Database); o.As != "" && o.Table+o.Database == "" {
 		return nil, fmt.Errorf("backup: restore as %q: no table or database to restore is named", o.As)
 	}
+	if o.Bare && o.Table+o.Database == "" {
+		return nil, errors.New("backup: a bare restore is of one table or database, and none is named")
+	}
 	// With another backup or another name, it is another restore.
 	id := sha256.Sum256([]byte(m.Name + "\x00" + o.Database + "\x00" + o.Table + "\x00" + o.As))
 	r := &restoreRun{node: n, options: o, from: from, manifest: m, writtenBefore: map[string]bool{}}
-	r.request = archive.Prepare{Version: archive.Version, ID: hex.EncodeToString(id[:8]), Spans: m.Shards, Format: m.ClusterFormat, Database: o.Database, Table: o.Table, As: o.As}
+	r.request = archive.Prepare{Version: archive.Version, ID: hex.EncodeToString(id[:8]), Spans: m.Shards, Format: m.ClusterFormat, Database: o.Database, Table: o.Table, As: o.As, Bare: o.Bare}
 	for _, part := range m.Ranges {
 		if part.Rows > 0 && overlaps(part.Span, m.Catalog) {
 			b, err := from.readBlock(part.Digest)
@@ -132,6 +141,37 @@ func newRestoreRun(from *Folder, n Node, o *RestoreOptions) (*restoreRun, error)
 		}
 	}
 	return r, nil
+}
+
+// manifestToRestore returns the manifest with a name, or else the latest that has a database. A backup of one database also has the
+// definitions of all others, so a restore of another from it would create empty tables.
+func (f *Folder) manifestToRestore(name, database string) (*Manifest, error) {
+	has := func(m *Manifest) bool { return m.Database == "" || m.Database == database }
+	latest, err := f.Manifest(name)
+	switch {
+	case err != nil || has(latest) || (name != "" && database == ""):
+		return latest, err
+	case name != "":
+		return nil, fmt.Errorf("backup %s has only database %q, not %q", name, latest.Database, database)
+	}
+	names, err := f.latestFirst()
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		switch m, err := f.readManifest(name); {
+		case err != nil:
+			return nil, fmt.Errorf("%w; name the backup with --at", err)
+		case database == "" && m.Database != latest.Database:
+			return nil, fmt.Errorf("backup: the latest backup in %s has only database %q, and others have more: choose one with --database or --at", f.dir, latest.Database)
+		case has(m):
+			return m, nil
+		}
+	}
+	if database != "" {
+		return nil, fmt.Errorf("backup: no backup in %s has database %q", f.dir, database)
+	}
+	return latest, nil
 }
 
 // readBlock reads a block, and checks it against its digest.

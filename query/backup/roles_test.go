@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/backup"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -29,6 +30,8 @@ func TestRestoreRoles(t *testing.T) {
 		ask(t, other, "create role dora", "create role bob", "create role ann", "create table own (id int primary key)")
 		for _, name := range []string{"t", "u"} {
 			_, err = backup.Restore(t.Context(), other, open(t, dir), backup.RestoreOptions{Table: name})
+			require.ErrorContains(t, err, "roles of the backup do not exist: carl")
+			_, err = backup.Restore(t.Context(), other, open(t, dir), backup.RestoreOptions{Table: name, Bare: true})
 			require.NoError(t, err)
 		}
 		require.Equal(t, "t|ann|{ann=arwdDxt/ann,bob=r/ann}\nu|phantom|NULL", ask(t, other, access))
@@ -73,8 +76,36 @@ func TestRestoreNeedsOwnersOfCode(t *testing.T) {
 		require.ErrorContains(t, restore(database), "do not exist: viewer (owner of view v), refresher (owner of materialized view m), "+
 			"definer (owner of function f), firer (owner of table fires), setter (owner of table sets)")
 		require.ErrorContains(t, restore(backup.RestoreOptions{Table: "m"}), "do not exist: refresher")
-		require.NoError(t, restore(backup.RestoreOptions{Table: "fires"}), "it loses its trigger")
+		require.NoError(t, restore(backup.RestoreOptions{Table: "fires", Bare: true}), "it loses its trigger")
 		ask(t, to, "create role viewer", "create role refresher", "create role definer", "create role firer", "create role setter")
+		require.ErrorContains(t, restore(database), "do not exist: clerk")
+		database.Bare = true
 		require.NoError(t, restore(database))
+	})
+}
+
+// A restored database has the settings of its roles. Without a role, the members of that role see no more rows than they did.
+func TestRestoredDatabaseIsNoMoreOpen(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		from, to := boot(t, 1, 1)[0], boot(t, 1, 1)[0]
+		ask(t, from, "create role interns", "create role ann in role interns", "create table t (id int)", "insert into t values (1), (2)", "grant select on t to ann",
+			"alter table t enable row level security", "create policy everyone on t using (true)", "create policy few on t as restrictive to interns using (id = 1)",
+			"alter role ann in database phantom set default_transaction_read_only = on")
+		dir := backUp(t, from)
+		ask(t, to, "create role ann")
+		require.ErrorContains(t, restoreInto(t, to, dir, backup.RestoreOptions{Database: "phantom", As: "bare"}), "do not exist: interns")
+		require.NoError(t, restoreInto(t, to, dir, backup.RestoreOptions{Database: "phantom", As: "bare", Bare: true}))
+		s, err := to.Connect(t.Context(), query.Client{Database: "bare"}, nil, nil)
+		require.NoError(t, err)
+		defer s.Close(t.Context())
+		_, err = s.Run(t.Context(), "set role ann")
+		require.NoError(t, err)
+		r, err := s.Run(t.Context(), "table t")
+		require.NoError(t, err)
+		require.Len(t, r.Rows, 1)
+
+		ask(t, to, "create role interns")
+		require.NoError(t, restoreInto(t, to, dir, backup.RestoreOptions{Database: "phantom", As: "whole"}))
+		require.Equal(t, "whole|{default_transaction_read_only=on}", ask(t, to, "select datname, setconfig from pg_db_role_setting join pg_database d on d.oid = setdatabase"))
 	})
 }

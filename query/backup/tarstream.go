@@ -32,7 +32,7 @@ func (s *stream) put(digest, data []byte) (int64, error) {
 
 // writeFile appends a regular file to the tar stream.
 func (s *stream) writeFile(name string, data []byte) error {
-	err := s.w.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: name, Size: int64(len(data)), Mode: 0o640, ModTime: s.modTime})
+	err := s.w.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: name, Size: int64(len(data)), Mode: 0o600, ModTime: s.modTime})
 	if err == nil {
 		_, err = s.w.Write(data)
 	}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -16,11 +18,7 @@ import (
 // withRolesOf returns the backup with owners and grantees mapped to the roles with the same names in this cluster, because the OIDs of
 // roles differ between clusters. For missing roles, see Access.withRolesOf.
 func (b Backup) withRolesOf(ctx context.Context, tx *txn.Tx) (Backup, error) {
-	from, err := b.roles()
-	if err != nil {
-		return nil, err
-	}
-	to, err := LoadRoles(ctx, tx, nil)
+	from, to, err := b.rolesAndThoseOf(ctx, tx)
 	if err != nil {
 		return nil, err
 	}
@@ -39,6 +37,31 @@ func (b Backup) withRolesOf(ctx context.Context, tx *txn.Tx) (Backup, error) {
 	return slices.DeleteFunc(next, func(r txn.Row) bool { return r.Value == nil }), nil
 }
 
+// rolesAndThoseOf returns the roles of the backup, and those of this cluster.
+func (b Backup) rolesAndThoseOf(ctx context.Context, tx *txn.Tx) (from, to *Roles, err error) {
+	if from, err = b.roles(); err == nil {
+		to, err = LoadRoles(ctx, tx, nil)
+	}
+	return from, to, err
+}
+
+// mapRoles gives a table, which must be a copy, the roles of this cluster for those of a backup. A restrictive policy for a missing role
+// applies to everyone: the members of that role may exist here, and must not see more than they did.
+func (t *Table) mapRoles(from, to *Roles) {
+	if t.Access = t.Access.withRolesOf(from, to); t.Security == nil {
+		return
+	}
+	security, find := t.EditSecurity(), roleMapping(from, to)
+	for i, p := range security.Policies {
+		for _, role := range p.Roles {
+			if _, exists := find(role); !exists && p.Restrictive {
+				security.Policies[i].Roles = []uint32{Everyone}
+			}
+		}
+	}
+	security.MapRoles(find)
+}
+
 // objectWithRolesOf returns the record of a catalog object with its Access mapped from the roles of the backup to those
 // of this cluster. rest is the key without the prefix of its root.
 func objectWithRolesOf(r *txn.Row, rest string, from, to *Roles) ([]byte, error) {
@@ -48,10 +71,7 @@ func objectWithRolesOf(r *txn.Row, rest string, from, to *Roles) ([]byte, error)
 		if err != nil {
 			return nil, err
 		}
-		t.Access = t.Access.withRolesOf(from, to)
-		if t.Security != nil {
-			t.Security.MapRoles(roleMapping(from, to))
-		}
+		t.mapRoles(from, to)
 		return json.Marshal(t)
 	case strings.HasPrefix(rest, sequenceObjects):
 		q, err := parseSequence(r)
@@ -164,11 +184,7 @@ func (t *Table) actsAsOwner() bool {
 // requireOwners returns an error that names the owners which this cluster lacks, except superusers. objects describes one object
 // of each owner, by the owner's OID in the backup.
 func (b Backup) requireOwners(ctx context.Context, tx *txn.Tx, objects map[uint32]string) error {
-	from, err := b.roles()
-	if err != nil {
-		return err
-	}
-	to, err := LoadRoles(ctx, tx, nil)
+	from, to, err := b.rolesAndThoseOf(ctx, tx)
 	if err != nil {
 		return err
 	}
@@ -183,6 +199,107 @@ func (b Backup) requireOwners(ctx context.Context, tx *txn.Tx, objects map[uint3
 	}
 	return sqlstate.New(sqlstate.UndefinedObject, "roles of the backup do not exist: %s", strings.Join(missing, ", ")).
 		With("These objects act with the privileges of their owners.", "Create the roles, and restore again.")
+}
+
+// A roleSet has the OIDs of the roles that some objects of a backup name.
+type roleSet map[uint32]bool
+
+// add adds the roles of an object. Both arguments may be nil.
+func (s roleSet) add(a *Access, security *RowSecurity) {
+	if a != nil {
+		s[a.OwnerID()] = true
+		s.addGrants(a.Grants)
+		for _, grants := range a.Columns {
+			s.addGrants(grants)
+		}
+	}
+	for i := 0; security != nil && i < len(security.Policies); i++ {
+		for _, role := range security.Policies[i].Roles {
+			s[role] = true
+		}
+	}
+}
+
+func (s roleSet) addGrants(list []Grant) {
+	for _, g := range list {
+		s[g.To], s[g.By] = true, true
+	}
+}
+
+// RequireRolesOfDatabase returns an error if this cluster lacks a role that a database of the backup names.
+func (b Backup) RequireRolesOfDatabase(ctx context.Context, tx *txn.Tx, name string) error {
+	db, err := b.database(name)
+	if err != nil {
+		return err
+	}
+	named := roleSet{}
+	named.add(db.Access, nil)
+	for _, row := range slices.Concat(b.rowsWithPrefix(db.Root().tablesPrefix()), b.rowsWithPrefix(db.Root().prefix+objectKeys)) {
+		var object struct { // the fields of any kind of object that name roles
+			Access   *Access
+			Security *RowSecurity
+			Role     uint32
+			Grants   []Grant
+		}
+		if err := json.Unmarshal(row.Value, &object); err != nil {
+			return fmt.Errorf("catalog: object at %q: %w", row.Key, err)
+		}
+		named[object.Role] = true
+		named.add(object.Access, object.Security)
+		named.addGrants(object.Grants)
+	}
+	roles, err := b.roles()
+	if err != nil {
+		return err
+	}
+	for _, role := range roles.Created() {
+		named[role.OID] = named[role.OID] || len(role.Within[db.ID]) > 0
+	}
+	return b.requireRoles(ctx, tx, named)
+}
+
+// requireRoles returns an error that names the roles which this cluster lacks. The first superuser stands in for a missing one.
+func (b Backup) requireRoles(ctx context.Context, tx *txn.Tx, named roleSet) error {
+	from, to, err := b.rolesAndThoseOf(ctx, tx)
+	if err != nil {
+		return err
+	}
+	var missing []string
+	for _, role := range from.Created() {
+		if named[role.OID] && !role.Superuser && to.Find(role.Name) == nil {
+			missing = append(missing, role.Name)
+		}
+	}
+	if missing == nil {
+		return nil
+	}
+	return sqlstate.New(sqlstate.UndefinedObject, "roles of the backup do not exist: %s", strings.Join(missing, ", ")).
+		With("They own objects, or have privileges, policies or settings.", "Create the roles and restore again, or do without them by --bare.")
+}
+
+// RestoreRoleSettings gives roles the settings in the database with an ID that they had in a database of the backup.
+func (b Backup) RestoreRoleSettings(ctx context.Context, tx *txn.Tx, name string, id uint32) error {
+	db, err := b.database(name)
+	if err != nil {
+		return err
+	}
+	from, to, err := b.rolesAndThoseOf(ctx, tx)
+	if err != nil {
+		return err
+	}
+	for _, old := range from.Created() {
+		role := to.Find(old.Name)
+		if role == nil || len(old.Within[db.ID]) == 0 {
+			continue
+		}
+		next := role.Copy()
+		next.Within = map[uint32]map[string]string{id: old.Within[db.ID]}
+		maps.Copy(next.Within, role.Within)
+		if to, err = to.Put(tx, next); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // roleMapping returns a function that finds the role of this cluster for one of a backup, by its name.

@@ -57,6 +57,11 @@ func (s *Schema) missingFor(backup *Schema, t *Table, together []string) (*missi
 		}
 	}
 	c.addTable(t)
+	for _, g := range t.Triggers {
+		if f := backup.Functions[g.Function]; f != nil {
+			c.addFunction(f)
+		}
+	}
 	m.Types = c.Types
 	if err := s.refuseOtherTypes(m.Types); err != nil {
 		return nil, err
@@ -151,12 +156,11 @@ func (s *Schema) relationsUsedBy(d sqlOwner) (names []string) {
 	return names
 }
 
-// definers describes the missing functions that run as their owners, as requireOwners needs them. It leaves out those of stored, which
-// are restored without that option.
-func (m *missingObjects) definers(stored *Dependencies) map[uint32]string {
+// definers describes the missing functions that run as their owners, as requireOwners needs them.
+func (m *missingObjects) definers() map[uint32]string {
 	objects := map[uint32]string{}
 	for _, f := range m.Functions {
-		if f.SecurityDefiner && !stored.HasFunction(f) {
+		if f.SecurityDefiner {
 			objects[f.Access.OwnerID()] = f.Kind() + " " + f.Name
 		}
 	}
@@ -180,9 +184,6 @@ func (s *Schema) restoreDependencies(tx *txn.Tx, t *Table, m *missingObjects) (_
 	for _, was := range m.Functions {
 		if s.Functions[was.Key()] == nil { // otherwise its extension has created it
 			f := changes.function(was)
-			if t.Dependencies.HasFunction(was) { // it uses no table, and its owner need not exist
-				f.Access, f.SecurityDefiner = nil, false
-			}
 			repin(&f, m.numbers) // which has its callees, unless they call it back
 			if s, err = s.PutFunction(tx, f); err != nil {
 				return nil, nil, err
@@ -259,11 +260,10 @@ func (list typeChanges) valueType(v value.Type) value.Type {
 	return v
 }
 
-// definition returns a copy of a type with its parts converted, and without its Access. It has no pins: its functions come later.
+// definition returns a copy of a type with its parts converted. It has no pins: its functions come later.
 func (list typeChanges) definition(old *Type) *Type {
 	t := old.Copy()
 	repin(t, nil)
-	t.Access = nil
 	if old.Domain != nil {
 		t.Domain.Base = list.valueType(old.Domain.Base)
 	}

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -53,54 +53,46 @@ func (b Backup) ReserveTable(ctx context.Context, tx *txn.Tx, s *Schema, databas
 	}
 	s.renameRestored(t, as)
 	t.leaveParents()
-	if err := b.requireRestorable(ctx, tx, s, db.Root(), old, t, true); err != nil { // only PublishTable can tell whether its parents come too
-		return nil, nil, err
-	}
 	return t, appendRelocations(nil, old, t), next.saveVersion(tx)
 }
 
-// requireRestorable returns an error unless s has or can get what t needs, the restored form of a table old of the backup.
-func (b Backup) requireRestorable(ctx context.Context, tx *txn.Tx, s *Schema, from *Root, old, t *Table, withParents bool) error {
-	backup, err := b.schema(from)
+// Definitions returns the schema of a database in the backup.
+func (b Backup) Definitions(database string) (*Schema, error) {
+	db, err := b.database(database)
+	if err != nil {
+		return nil, err
+	}
+	return b.schema(db.Root())
+}
+
+// RequireRestorable returns an error unless s has or can get what t needs: a reserved table with the roles of backup, the definitions of
+// its database. together are the qualified names of the tables that the restore creates. With bare, the cluster may lack roles.
+func (b Backup) RequireRestorable(ctx context.Context, tx *txn.Tx, s, backup *Schema, t *Table, together []string, bare bool) error {
+	missing, err := s.missingFor(backup, t, together)
 	if err != nil {
 		return err
 	}
-	t = t.Copy()
-	t.restoreSecurity(old)
-	missing, err := s.missingFor(backup, t, backup.restoredWith(old, t, withParents))
-	if err != nil {
+	if err := cmp.Or(b.requireOwnerOfTable(ctx, tx, t), b.requireOwners(ctx, tx, missing.definers())); err != nil || bare {
 		return err
 	}
-	return cmp.Or(b.requireOwnerOfTable(ctx, tx, t), b.requireOwners(ctx, tx, missing.definers(t.Dependencies)))
-}
-
-// restoredWith returns the qualified names that exist once a table old of s is restored as t. If it keeps its name, these include its
-// descendants, and if it is restored with its parents also their families.
-func (s *Schema) restoredWith(old, t *Table, withParents bool) []string {
-	names := []string{t.QualifiedName()}
-	if old.QualifiedName() != t.QualifiedName() {
-		return names
+	named := roleSet{}
+	named.add(t.Access, t.Security)
+	for _, f := range missing.Functions {
+		named.add(f.Access, nil)
 	}
-	for _, below := range s.Descendants(old) {
-		names = append(names, below.QualifiedName())
+	for _, of := range missing.Types {
+		if s.Types[of.QualifiedName()] == nil {
+			named.add(of.Access, nil)
+		}
 	}
-	for i := 0; withParents && old.hasParents() && i < len(old.Inheritance.Parents); i++ {
-		parent := s.Table(old.Inheritance.Parents[i])
-		names = append(names, s.restoredWith(parent, parent, true)...)
+	sequences, err := b.sequences(backup.root)
+	for _, q := range sequences {
+		isMissing := slices.ContainsFunc(missing.sequences, func(o *Sequence) bool { return o.ID == q.ID })
+		if isMissing || slices.ContainsFunc(t.Sequences, func(o OwnedSequence) bool { return o.Sequence == q.ID }) {
+			named.add(q.Access, nil)
+		}
 	}
-	return names
-}
-
-// hasParents reports whether a table is a partition or inherits.
-func (t *Table) hasParents() bool { return t.Inheritance != nil && len(t.Inheritance.Parents) > 0 }
-
-// restoreSecurity gives a restored table the privileges and the policies of old, its definition in the backup.
-func (t *Table) restoreSecurity(old *Table) {
-	t.Access, t.Security = old.Access, old.Security
-	namesTable := func(p Policy) bool { return storedsql.Mentions(p.Using+" "+p.Check, old.Name) }
-	if t.QualifiedName() != old.QualifiedName() && slices.ContainsFunc(t.Policies(), namesTable) {
-		t.EditSecurity().Policies = nil // which hides all rows: the others alone could show more than before
-	}
+	return cmp.Or(err, b.requireRoles(ctx, tx, named))
 }
 
 // leaveParents makes a table, which must be a copy, one without parents.
@@ -156,15 +148,22 @@ func (s *Schema) resolveRestoredName(text string) (string, error) {
 }
 
 // renameRestored gives a restored table another QualifiedName, and its indexes and primary key unused names. It also
-// drops the table's foreign keys and triggers.
+// drops the table's foreign keys and triggers, which the caller of PublishTable adds again.
 func (s *Schema) renameRestored(t *Table, qualified string) {
 	namespace, as := SplitName(qualified)
+	comments := maps.Clone(t.Comments)
 	free := func(name string) string {
+		was := name
 		if rest, ok := strings.CutPrefix(name, t.Name+"_"); ok {
 			name = as + "_" + rest
 		}
 		for i, first := 1, name; s.IsNameTaken(QualifiedName(namespace, name)); i++ {
 			name = first + strconv.Itoa(i)
+		}
+		for _, prefix := range []string{"", IndexCommentPrefix} {
+			if text, ok := t.Comments[prefix+was]; ok {
+				comments[prefix+name] = text
+			}
 		}
 		return name
 	}
@@ -174,13 +173,14 @@ func (s *Schema) renameRestored(t *Table, qualified string) {
 	if t.Primary != "" {
 		t.Primary = free(t.Primary)
 	}
-	t.Namespace, t.Name = storedNamespace(namespace), as
-	t.ForeignKeys, t.Triggers = nil, nil // the tables and functions that they refer to may be others here, or missing
+	t.Namespace, t.Name, t.Comments = storedNamespace(namespace), as, comments
+	t.ForeignKeys, t.Triggers = nil, nil
+	t.ForeignKeysOff, t.DisabledKeys = false, nil
 }
 
-// PublishTable creates a reserved table, with its privileges, statistics and sequences from the backup. It also restores
-// the table's dependencies.
-func (b Backup) PublishTable(ctx context.Context, tx *txn.Tx, s *Schema, database, name string, t *Table) error {
+// PublishTable creates t, the reserved form of a table old of the backup, which has passed RequireRestorable. It also restores its
+// statistics, its sequences and its dependencies.
+func (b Backup) PublishTable(ctx context.Context, tx *txn.Tx, s *Schema, database string, old, t *Table, together []string) error {
 	if s.IsNameTaken(t.QualifiedName()) {
 		return sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", t.Name)
 	}
@@ -188,17 +188,11 @@ func (b Backup) PublishTable(ctx context.Context, tx *txn.Tx, s *Schema, databas
 	if err != nil {
 		return err
 	}
-	all, err := b.tables(db.Root())
+	from, to, err := b.rolesAndThoseOf(ctx, tx)
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(all, func(t *Table) bool { return t.isNamed(name) })
-	if i < 0 {
-		return sqlstate.New(sqlstate.UndefinedTable, "the backup has no table %q in database %q", name, db.Name)
-	}
-	if err := b.requireRestorable(ctx, tx, s, db.Root(), all[i], t, t.hasParents()); err != nil { // something may have been dropped since ReserveTable
-		return err
-	}
+	t.mapRoles(from, to)
 	if b, err = b.withRolesOf(ctx, tx); err != nil {
 		return err
 	}
@@ -206,9 +200,7 @@ func (b Backup) PublishTable(ctx context.Context, tx *txn.Tx, s *Schema, databas
 	if err != nil {
 		return err
 	}
-	old := backup.Table(all[i].QualifiedName())
-	t.restoreSecurity(old)
-	missing, err := s.missingFor(backup, t, backup.restoredWith(old, t, t.hasParents()))
+	missing, err := s.missingFor(backup, t, together)
 	if err != nil {
 		return err
 	}

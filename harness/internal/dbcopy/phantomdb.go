@@ -114,7 +114,7 @@ func (p *phantomCopy) restoreFrom(ctx context.Context, dir, database string) (er
 		return err
 	}
 	defer n.Close(ctx)
-	o := backup.RestoreOptions{Database: database, As: workDatabase}
+	o := backup.RestoreOptions{Database: database, As: workDatabase, Bare: true}
 	if _, err = backup.Restore(ctx, n, backups, o); err != nil && p.scratch == nil {
 		_ = backup.Cancel(context.WithoutCancel(ctx), n, backups, o) // the cluster would keep the rows for a second attempt
 	}

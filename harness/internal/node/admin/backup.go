@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
@@ -43,7 +44,6 @@ was made from data directories that lack commits of some tables.
 // A backupSpec has the flags of phantom backup.
 type backupSpec struct {
 	options      backup.CreateOptions
-	keep         int
 	list, verify bool
 	name         string
 	directories  []string
@@ -64,7 +64,7 @@ func runBackup(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 	})
 	fs.BoolVar(&s.options.Full, "full", false, "store all data again, even if earlier backups in the directory have it")
 	fs.IntVar(&s.options.Workers, "workers", 4, "`number` of key ranges to read in parallel")
-	fs.IntVar(&s.keep, "keep", 0, "`number` of backups to keep in the directory; default: all")
+	fs.IntVar(&s.options.Keep, "keep", 0, "`number` of backups of this cluster or --database to keep in the directory; default: all")
 	fs.BoolVar(&s.list, "list", false, "list the backups in a directory or a file")
 	fs.BoolVar(&s.verify, "verify", false, "verify the checksums of a backup in a directory or a file")
 	fs.StringVar(&s.name, "at", "", "`name` of the backup to verify; default: the latest")
@@ -100,14 +100,18 @@ func (s *backupSpec) usageProblem(args []string) string {
 	switch inspects := s.list || s.verify; {
 	case inspects && len(args) != 1:
 		return "--list and --verify expect one directory or file"
-	case len(s.directories) > 0 && (inspects || len(args) != 1 || s.keep != 0 || s.options.Database != ""):
+	case len(s.directories) > 0 && (inspects || len(args) != 1 || s.options.Keep != 0 || s.options.Database != ""):
 		return "--data expects only the directory for the backup, and no --database, --keep, --list or --verify; repeat --data for each node"
 	case !inspects && len(s.directories) == 0 && len(args) != 2:
 		return "expected an address and a directory"
-	case !s.options.AsOf.IsZero() && (inspects || s.keep != 0):
+	case !s.options.AsOf.IsZero() && (inspects || s.options.Keep != 0):
 		return "--as-of takes a backup that may not be the latest: expected no --keep, --list or --verify"
-	case s.keep < 0:
-		return fmt.Sprintf("--keep is %d, expected 1 or more", s.keep)
+	case s.options.Keep != 0 && (inspects || args[1] == "-"):
+		return "--keep removes backups from a directory after a new one: expected no -, --list or --verify"
+	case s.name != "" && !s.verify:
+		return "--at names the backup for --verify"
+	case s.options.Keep < 0:
+		return fmt.Sprintf("--keep is %d, expected 1 or more", s.options.Keep)
 	case s.options.Workers < 1:
 		return fmt.Sprintf("--workers is %d, expected 1 or more", s.options.Workers)
 	}
@@ -134,12 +138,10 @@ func (s *backupSpec) write(ctx context.Context, c *cli.Console, p *cli.Progress,
 	s.options.Progress = progressDisplay(p, "backing up")
 	if out = c.Out; folder == "-" {
 		out = c.Err
+		restrictToOwner(c.Out)
 		m, err = backup.Stream(ctx, n, c.Out, s.options)
 	} else {
 		m, err = backup.Create(ctx, n, folder, s.options)
-	}
-	if err == nil && s.keep > 0 && folder != "-" {
-		err = backup.Prune(folder, s.keep)
 	}
 	p.Close()
 	if err != nil && folder != "-" {
@@ -157,6 +159,15 @@ func (s *backupSpec) write(ctx context.Context, c *cli.Console, p *cli.Progress,
 		fmt.Fprintf(out, "restore it with --at %s\n", m.Name)
 	}
 	return m, out, nil
+}
+
+// restrictToOwner keeps other accounts from reading a file to which the shell has redirected an archive.
+func restrictToOwner(w io.Writer) {
+	if f, ok := w.(*os.File); ok {
+		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
+			_ = f.Chmod(info.Mode().Perm() & 0o700) // not every file system has modes
+		}
+	}
 }
 
 // verifyBackup verifies the checksums of a backup and prints the result.

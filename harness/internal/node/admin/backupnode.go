@@ -155,7 +155,11 @@ func (n *BackupNode) Close(ctx context.Context) {
 // complainOfBackup prints each line of an error on standard error, under the command's name. It drops the prefix of package
 // backup, which would repeat the command's.
 func complainOfBackup(c *cli.Console, command string, err error) {
-	for line := range strings.SplitSeq(err.Error(), "\n") {
+	text := err.Error()
+	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok && refusal.Hint != "" {
+		text += "\n" + strings.TrimSpace(refusal.Detail+" "+refusal.Hint)
+	}
+	for line := range strings.SplitSeq(text, "\n") {
 		c.Remark(command, "%s", strings.TrimPrefix(line, "backup: "))
 	}
 }

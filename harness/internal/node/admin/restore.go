@@ -24,7 +24,8 @@ Examples:
 
   {program} restore /backups/shop db1:5432,db2:5432                 # everything in the latest backup
   {program} restore /backups/shop db1:5432 --at 20260131T120000.000Z
-  {program} restore /backups/shop db1:5432/shop --table orders --as orders_before
+  {program} restore /backups/shop db1:5432/shop --table orders      # with its foreign keys, triggers and policies
+  {program} restore /backups/shop db1:5432/shop --table orders --as orders_before --bare
   {program} restore /backups/shop db1:5432 --database shop --as shop_before
   {program} restore /backups/shop db1:5432 --cancel                 # cancel an interrupted restore
 
@@ -39,10 +40,11 @@ Exit status: 0 if everything was restored; 1 if not; 2 for invalid arguments.
 func runRestore(ctx context.Context, c *cli.Console, self *cli.Command, args []string) int {
 	var o backup.RestoreOptions
 	fs := flag.NewFlagSet("restore", flag.ContinueOnError)
-	fs.StringVar(&o.Name, "at", "", "`name` of the backup; default: the latest")
+	fs.StringVar(&o.Name, "at", "", "`name` of the backup; default: the latest that has the database")
 	fs.StringVar(&o.Database, "database", "", "`name` of a single database to restore, or of the database with --table; default for --table: the database in ADDRESS")
 	fs.StringVar(&o.Table, "table", "", "`name` of a single table to restore")
 	fs.StringVar(&o.As, "as", "", "new `name` of the database or table; default: its old name")
+	fs.BoolVar(&o.Bare, "bare", false, "restore a table without its foreign keys, triggers and policies, and do without roles that the cluster lacks")
 	fs.BoolVar(&o.Verify, "verify", false, "compare the restored data with the backup before it becomes visible")
 	fs.IntVar(&o.Workers, "workers", 16, "`number` of key ranges to write in parallel")
 	cancel := fs.Bool("cancel", false, "cancel an interrupted restore, and remove its data")

@@ -26,7 +26,7 @@ func (s *Server) CopyDatabase(ctx context.Context, name, as string) error {
 		catalog = append(catalog, b.Data...)
 		return nil
 	})
-	q := &Prepare{Version: Version, ID: fmt.Sprintf("copy%x", sha256.Sum256([]byte(as))), Spans: from.Shards, Format: from.Format, Database: name, As: as}
+	q := &Prepare{Version: Version, ID: fmt.Sprintf("copy%x", sha256.Sum256([]byte(as))), Spans: from.Shards, Format: from.Format, Database: name, As: as, Bare: true}
 	if err == nil {
 		err = s.cancel(ctx, q, catalog)
 	}

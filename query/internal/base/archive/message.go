@@ -27,8 +27,12 @@ const (
 	CommandCancel = "cancel"
 )
 
-// Version is the version of the commands. A node supports its own and earlier versions.
-const Version = 1
+// The versions of the commands. A node supports its own and earlier ones, so a client asks for the lowest that it needs.
+const (
+	Version = 1
+	// VersionTableRules restores a table with its foreign keys and triggers. Nodes up to 0.6.0 would leave them out.
+	VersionTableRules = 2
+)
 
 // A Span is the key range from Start up to but excluding End. An empty End means no upper bound.
 type Span struct {
@@ -87,6 +91,8 @@ type Prepare struct {
 	Database string `json:",omitempty"`
 	Table    string `json:",omitempty"`
 	As       string `json:",omitempty"`
+	// Bare is backup.RestoreOptions.Bare.
+	Bare bool `json:",omitempty"`
 
 	attempt uint64 // if it is not 0, the restore continues no other: each copy has a snapshot of its own
 }

@@ -28,7 +28,8 @@ type Catalog interface {
 	// Dropped returns the spans of dropped tables, indexes and databases, and of unfinished bulk loads, whose rows may still be stored.
 	Dropped(ctx context.Context, tx *txn.Tx) ([]meta.Span, error)
 	// Change runs fn in a transaction that changes tables.
-	Change(ctx context.Context, fn func(tx *txn.Tx) error) error
+	// Reserve, Publish and Abandon are called on the catalog that fn gets.
+	Change(ctx context.Context, fn func(tx *txn.Tx, c Catalog) error) error
 	// Sweep removes the rows of dropped tables that a restore of all databases may have to replace.
 	Sweep(ctx context.Context)
 	// Reserve checks that the restored objects do not conflict with existing ones, reserves their IDs, and returns
@@ -239,7 +240,7 @@ func (s *Server) prepare(ctx context.Context, q *Prepare, packed []byte) (*Prepa
 		s.Catalog.Sweep(ctx)
 	}
 	var p *progress
-	err = s.Catalog.Change(ctx, func(tx *txn.Tx) (err error) {
+	err = s.Catalog.Change(ctx, func(tx *txn.Tx, c Catalog) (err error) {
 		if p, err = loadProgress(ctx, tx, q.ID); err != nil {
 			return err
 		} else if p != nil && !p.Finished && q.attempt != 0 && p.Attempt != q.attempt {
@@ -248,7 +249,7 @@ func (s *Server) prepare(ctx context.Context, q *Prepare, packed []byte) (*Prepa
 			return nil
 		}
 		p = &progress{Attempt: cmp.Or(q.attempt, rand.Uint64())}
-		if p.Plan, err = s.Catalog.Reserve(ctx, tx, rows, q); err != nil {
+		if p.Plan, err = c.Reserve(ctx, tx, rows, q); err != nil {
 			return err
 		}
 		sorting.Func(p.Plan.Parts, func(a, b Part) int { return bytes.Compare(a.Start, b.Start) })
@@ -425,13 +426,13 @@ func (s *Server) runWhileActive(ctx context.Context, q *Write, fn func(tx *txn.T
 }
 
 // finish makes the restored tables visible, marks the restore as finished, and deletes its records of written ranges.
-// Repeating it has no further effect. It fails for an unknown restore.
+// Repeating it has no further effect. It fails for an unknown restore. It cancels a restore whose foreign keys do not hold.
 func (s *Server) finish(ctx context.Context, q *Prepare, packed []byte) error {
 	rows, err := s.catalogRows(packed)
 	if err = errors.Join(q.check(), err); err != nil {
 		return err
 	}
-	err = s.Catalog.Change(ctx, func(tx *txn.Tx) error {
+	err = s.Catalog.Change(ctx, func(tx *txn.Tx, c Catalog) error {
 		p, err := loadProgress(ctx, tx, q.ID)
 		switch {
 		case err != nil:
@@ -443,11 +444,14 @@ func (s *Server) finish(ctx context.Context, q *Prepare, packed []byte) error {
 		case p.Finished:
 			return nil
 		}
-		if err := s.Catalog.Publish(ctx, tx, rows, q, p.Plan); err != nil {
+		if err := c.Publish(ctx, tx, rows, q, p.Plan); err != nil {
 			return err
 		}
 		return (&progress{Attempt: q.attempt, Finished: true}).save(tx, q.ID)
 	})
+	if code := sqlstate.Of(err); code == sqlstate.ForeignKeyViolation || code == sqlstate.DatatypeMismatch {
+		return cmp.Or(s.cancel(ctx, q, packed), err)
+	}
 	if err != nil {
 		return err
 	}
@@ -461,12 +465,12 @@ func (s *Server) cancel(ctx context.Context, q *Prepare, packed []byte) error {
 	if err = errors.Join(q.check(), err); err != nil {
 		return err
 	}
-	err = s.Catalog.Change(ctx, func(tx *txn.Tx) error {
+	err = s.Catalog.Change(ctx, func(tx *txn.Tx, c Catalog) error {
 		p, err := loadProgress(ctx, tx, q.ID)
 		if err != nil || p == nil || p.Finished || (q.attempt != 0 && p.Attempt != q.attempt) {
 			return err
 		}
-		return errors.Join(s.Catalog.Abandon(ctx, tx, rows, p.Plan), tx.Delete(progressKey(q.ID)))
+		return errors.Join(c.Abandon(ctx, tx, rows, p.Plan), tx.Delete(progressKey(q.ID)))
 	})
 	if err != nil {
 		return err

@@ -74,7 +74,7 @@ func (s *Server) Do(ctx context.Context, command string, message []byte) ([]byte
 			return nil, nil, s.cancel(ctx, q, rows)
 		})
 	}
-	return nil, sqlstate.New(sqlstate.NotInPrerequisiteState, "command %q: this node supports the commands of version %d: use this node's version of phantom", command, Version)
+	return nil, sqlstate.New(sqlstate.NotInPrerequisiteState, "command %q: this node supports the commands of version %d: use this node's version of phantom", command, VersionTableRules)
 }
 
 // ServeCommand decodes a command, runs it and encodes the result.
@@ -93,8 +93,8 @@ func ServeCommand[Q, A any](message []byte, do func(*Q, []byte) (*A, []byte, err
 
 // checkVersion returns an error unless this node supports the client's version of the backup commands.
 func checkVersion(v int) error {
-	if v < 1 || v > Version {
-		return sqlstate.New(sqlstate.NotInPrerequisiteState, "commands of version %d, expected 1 to %d: use this node's version of phantom", v, Version)
+	if v < 1 || v > VersionTableRules {
+		return sqlstate.New(sqlstate.NotInPrerequisiteState, "commands of version %d, expected 1 to %d: use this node's version of phantom", v, VersionTableRules)
 	}
 	return nil
 }

@@ -327,7 +327,7 @@ func (b *ddlBinder) revalidate(a *Alteration) error {
 	for i := range t.ForeignKeys {
 		k := &t.ForeignKeys[i]
 		if referenced := b.schema.Table(k.References); retyped(k.Columns) && k.References != t.QualifiedName() {
-			if err := checkForeignKeyTypes(k, t, referenced); err != nil {
+			if err := CheckForeignKeyTypes(k, t, referenced); err != nil {
 				return err
 			}
 			validateAgain(k.ID, k.Unvalidated)
@@ -338,14 +338,14 @@ func (b *ddlBinder) revalidate(a *Alteration) error {
 		case !retyped(r.Referenced) && (!plan.SameTable(r.From, t) || !retyped(r.Columns)):
 		case slices.ContainsFunc(a.Cascaded, func(c catalog.Referrer) bool { return c.ID == r.ID && c.From == r.From }):
 		case !plan.SameTable(r.From, t):
-			if err := checkForeignKeyTypes(r.ForeignKey, r.From, t); err != nil {
+			if err := CheckForeignKeyTypes(r.ForeignKey, r.From, t); err != nil {
 				return err
 			}
 			if b.rewrite.needed && !r.Unvalidated {
 				a.Revalidate = append(a.Revalidate, r)
 			}
 		default: // it refers to its own table
-			if err := checkForeignKeyTypes(r.ForeignKey, t, t); err != nil {
+			if err := CheckForeignKeyTypes(r.ForeignKey, t, t); err != nil {
 				return err
 			}
 			if b.rewrite.needed && !r.Unvalidated {

@@ -45,7 +45,7 @@ func (b *ddlBinder) addForeignKey(t *catalog.Table, c *pgquery.Constraint) (uint
 	if k.Name, err = b.foreignKeyName(t, c.Conname, k.Columns, at); err != nil {
 		return 0, err
 	}
-	if err := checkForeignKeyTypes(&k, t, referenced); err != nil {
+	if err := CheckForeignKeyTypes(&k, t, referenced); err != nil {
 		return 0, err
 	}
 	k.OnDelete, k.OnUpdate = actionOf(c.FkDelAction), actionOf(c.FkUpdAction)
@@ -143,8 +143,8 @@ type passedKey struct {
 	id    uint16
 }
 
-// checkForeignKeyTypes returns an error if the columns of a foreign key cannot be compared with those to which they refer.
-func checkForeignKeyTypes(k *catalog.ForeignKey, from, to *catalog.Table) error {
+// CheckForeignKeyTypes returns an error if the columns of a foreign key cannot be compared with those to which they refer.
+func CheckForeignKeyTypes(k *catalog.ForeignKey, from, to *catalog.Table) error {
 	for i, column := range k.Columns {
 		x, y := from.Columns[column], to.Columns[k.Referenced[i]]
 		if !canReference(x.Type.Kind, y.Type.Kind) || differentEnums(x.Type, y.Type) {

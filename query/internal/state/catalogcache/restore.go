@@ -14,10 +14,22 @@ import (
 )
 
 // archiveCatalog is the catalog as package archive needs it. Single tables are restored into this database.
-type archiveCatalog struct{ db *Database }
+type archiveCatalog struct {
+	db       *Database
+	validate KeyValidator
+	// entry replaces the privileges, settings and comment of a restored database. It may be nil.
+	entry *catalog.Database
+	// schema is that of the running Change. Loading it again after a write would cache what may never commit.
+	schema *catalog.Schema
+}
+
+// A KeyValidator returns an error if a row of t violates one of its foreign keys.
+type KeyValidator func(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table) error
 
 // ArchiveCatalog returns the catalog for backups and restores by sessions in this database.
-func (d *Database) ArchiveCatalog() archive.Catalog { return archiveCatalog{d} }
+func (d *Database) ArchiveCatalog(validate KeyValidator) archive.Catalog {
+	return archiveCatalog{db: d, validate: validate}
+}
 
 // sourceDatabase returns the name of the database in a backup from which a table is restored: the one that q names, or
 // else this one. It is empty for the first database.
@@ -47,8 +59,12 @@ func (c archiveCatalog) Dropped(ctx context.Context, tx *txn.Tx) ([]meta.Span, e
 }
 
 // Change runs fn as a schema change, and then makes all nodes reload the roles and the list of databases.
-func (c archiveCatalog) Change(ctx context.Context, fn func(tx *txn.Tx) error) error {
-	if err := c.db.Change(ctx, func(tx *txn.Tx, _ *catalog.Schema) error { return fn(tx) }); err != nil {
+func (c archiveCatalog) Change(ctx context.Context, fn func(tx *txn.Tx, c archive.Catalog) error) error {
+	err := c.db.Change(ctx, func(tx *txn.Tx, schema *catalog.Schema) error {
+		c.schema = schema
+		return fn(tx, c)
+	})
+	if err != nil {
 		return err
 	}
 	c.db.cluster.AnnounceRoles(ctx) // a restore of the cluster replaces them
@@ -67,6 +83,9 @@ func (c archiveCatalog) Reserve(ctx context.Context, tx *txn.Tx, rows []txn.Row,
 		list, err = c.reserveTables(ctx, tx, b, q, &note)
 	case q.Database != "":
 		note.Database, list, err = b.ReserveDatabase(ctx, tx, q.Database, q.As)
+		if err == nil && !q.Bare {
+			err = b.RequireRolesOfDatabase(ctx, tx, q.Database)
+		}
 	default:
 		list, err = b.ReserveAll(ctx, tx)
 	}
@@ -91,7 +110,13 @@ func (c archiveCatalog) Publish(ctx context.Context, tx *txn.Tx, rows []txn.Row,
 	b := catalog.Backup(rows)
 	switch {
 	case note.Database != nil:
-		return b.PublishDatabase(ctx, tx, q.Database, q.As, note.Database)
+		if err := b.PublishDatabase(ctx, tx, q.Database, q.As, note.Database); err != nil {
+			return err
+		}
+		if q.Bare {
+			return c.replaceEntry(ctx, tx, q.As)
+		}
+		return cmp.Or(b.RequireRolesOfDatabase(ctx, tx, q.Database), b.RestoreRoleSettings(ctx, tx, q.Database, note.Database.ID))
 	case note.Table == nil:
 		return b.PublishAll(ctx, tx, archive.ProgressKeys)
 	}
