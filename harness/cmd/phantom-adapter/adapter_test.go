@@ -113,6 +113,8 @@ func TestSystems(t *testing.T) {
 				"delete from t where k = 'k0007x'; select count(*) as n from t", "1200",
 			)
 			testConcurrentUpdates(t, address)
+			const comment = "select obj_description('t'::regclass, 'pg_class')"
+			c.expect(comment, "", "comment on table t is 'it''s'; "+comment, "it's", "select obj_description('u'::regclass, 'pg_class')", undefinedTable)
 			c.expect("drop table t; drop table if exists t; create table t (k text primary key); select count(*) from t", "0", "select * from t2 limit 5", "k1")
 			if name == "mariadb" {
 				c.expect("show shared_buffers", "64MB")

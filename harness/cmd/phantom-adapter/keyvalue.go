@@ -44,6 +44,7 @@ const (
 type schema struct {
 	name    string
 	columns []string
+	comment string
 	key     string // the column of the primary key
 	textKey bool   // keys have the order of their bytes, so that ranges can be scanned
 	loading bool   // a COPY has begun and not ended: SELECT finds no rows, but count(*) counts them
@@ -68,8 +69,15 @@ func (keyValueSession) isolation() string { return "serializable" }
 func (keyValueSession) status() byte { return 'I' }
 func (keyValueSession) close()       {}
 
-// exec parses a statement and runs it on the store: CREATE TABLE, DROP TABLE, SELECT, INSERT, UPDATE or DELETE.
+// exec parses a statement and runs it on the store: CREATE TABLE, DROP TABLE, COMMENT, SELECT, INSERT, UPDATE or DELETE.
 func (db *keyValueDB) exec(ctx context.Context, s statement) (result, error) {
+	if table, ok := s.describedTable(); ok {
+		t, err := db.lookUp(ctx, strings.ToLower(table))
+		if err != nil {
+			return result{}, err
+		}
+		return singleValue("obj_description", t.comment), nil
+	}
 	op, err := parseOperation(s)
 	if err != nil {
 		return result{}, err
@@ -88,6 +96,9 @@ func (db *keyValueDB) exec(ctx context.Context, s statement) (result, error) {
 		return result{}, err
 	}
 	switch op.verb {
+	case "comment":
+		defer db.schemas.Delete(t.name)
+		return result{}, db.update(ctx, catalogTable, t.name, record{"comment": string(op.values[0])})
 	case "select":
 		return db.selectRows(ctx, t, op)
 	case "insert":
@@ -130,7 +141,7 @@ func (db *keyValueDB) lookUp(ctx context.Context, table string) (*schema, error)
 	if r == nil {
 		return nil, errorf(undefinedTable, "table %s does not exist", table)
 	}
-	t := &schema{name: table, columns: strings.Fields(r["columns"]), key: r["key"], textKey: r["text"] == "true", loading: r["loading"] == "true"}
+	t := &schema{name: table, columns: strings.Fields(r["columns"]), comment: r["comment"], key: r["key"], textKey: r["text"] == "true", loading: r["loading"] == "true"}
 	db.schemas.Store(table, t)
 	return t, nil
 }

@@ -9,6 +9,7 @@ import (
 //
 //	create table [if not exists] t (k type primary key, c type, ...)
 //	drop table [if exists] t
+//	comment on table t is v
 //	select *|c, ... from t where k = v
 //	select *|c, ... from t [where k >= v order by k] limit n
 //	select count(*) [as name] from t
@@ -46,6 +47,10 @@ func parseOperation(s statement) (*operation, error) {
 	case p.accept("drop", "table"):
 		p.op.lenient = p.accept("if", "exists")
 		p.op.table = p.identifier()
+	case p.accept("comment", "on", "table"):
+		p.op.table = p.identifier()
+		p.expect("is")
+		p.op.values = row{p.literal()}
 	case p.accept("select"):
 		p.parseSelect()
 	case p.accept("insert", "into"):

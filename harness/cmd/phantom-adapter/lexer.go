@@ -126,3 +126,11 @@ func (s statement) String() string {
 	}
 	return b.String()
 }
+
+// describedTable returns the table of SELECT obj_description('table'::regclass, 'pg_class'), by which phantom looks for its mark.
+func (s statement) describedTable() (table string, ok bool) {
+	if len(s) < 4 || !s.hasPrefix("select", "obj_description", "(") || s[3].text[0] != '\'' {
+		return "", false
+	}
+	return s[3].unquote(), true
+}

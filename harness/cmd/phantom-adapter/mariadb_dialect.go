@@ -19,7 +19,12 @@ var columnTypes = map[string]string{"text": "varbinary(1000)", "timestamptz": "d
 
 // translate returns the statements of MariaDB that do what s does in PostgreSQL. The result is that of the last one.
 func translate(s statement, inTransaction bool) ([]string, error) {
-	switch {
+	switch table, asksComment := s.describedTable(); {
+	case asksComment: // the first statement fails if the table is missing
+		return []string{"select 1 from " + table + " limit 0",
+			"select table_comment from information_schema.tables where table_schema = database() and table_name = " + quote(table, "'")}, nil
+	case len(s) == 6 && s.hasPrefix("comment", "on", "table"):
+		return []string{"alter table " + s[3].text + " comment = " + s[5].text}, nil
 	case s.hasPrefix("create", "table"):
 		s = translateTypes(s)
 	case s.hasPrefix("insert") && s.index("on", "conflict") >= 0:

@@ -45,13 +45,14 @@ func TestPgbenchRun(t *testing.T) {
 	require.Contains(t, out, "\nlatency average = 10.000 ms\n")
 	require.Contains(t, out, "\ntps = 200.000000 (without initial connection time)\n")
 	require.Regexp(t, `failures:\n +10.000 +0  insert\n`, out)
-	require.Contains(t, received.String(), "truncate pgbench_history\n")
+	require.Contains(t, received.String(), "vacuum pgbench_tellers\n")
+	require.NotContains(t, received.String(), "truncate", "load has not made pgbench_history")
 
 	received.Reset()
 	out, many, _ := server.asPgbench(t, "-c2 -nC")
 	require.Equal(t, few-3+20, many, "none to vacuum, and one for each transaction")
 	require.Contains(t, out, "(including reconnection times)")
-	require.NotContains(t, received.String(), "truncate")
+	require.NotContains(t, received.String(), "vacuum")
 
 	out, _, _ = server.asPgbench(t, "-n -c2 -t5 -R20")
 	require.Contains(t, out, "processed: 10/10\n")

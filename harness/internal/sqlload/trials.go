@@ -205,6 +205,7 @@ func (t *Trials) RunScripts(ctx context.Context, server *pgconn.Config, clients 
 func (t *Trials) withRun(ctx context.Context, server *pgconn.Config, clients int, seed uint64, measure func(*run.Run) (*loadtest.Result, error)) (Trial, error) {
 	cfg := t.plan.Config
 	cfg.Nodes, cfg.Clients, cfg.SeedOffset = dbserver.Nodes{server}, clients, seed
+	cfg.WasChecked = true   // by Prepare
 	cfg.MaxWait = time.Hour // an open loop goes on however long it is blocked
 	r := run.New(cfg, dbserver.Info{})
 	defer r.Close()

@@ -20,6 +20,7 @@ type Shop struct {
 	data         *dataset
 	prefix       string // of the names of tables
 	prefixTables *strings.Replacer
+	created      []string // the tables that fill has created; others with such names are the user's
 }
 
 // Open creates and fills the tables orders and customer. The addresses are nodes of one database, over which
@@ -82,11 +83,14 @@ func (s *Shop) fill(ctx context.Context, c *pgconn.PgConn, buckets int) error {
 		if _, err := c.Exec(ctx, s.prefixTables.Replace(sql)).ReadAll(); err != nil {
 			return fmt.Errorf("shop: %.60s: %w", s.prefixTables.Replace(sql), err)
 		}
+		if rest, ok := strings.CutPrefix(sql, "create table "); ok {
+			s.created = append(s.created, strings.Fields(rest)[0])
+		}
 	}
 	return nil
 }
 
-// Drop removes the tables. The error names those that remain.
+// Drop removes the tables that Open has created. The error names those that remain.
 func (s *Shop) Drop(ctx context.Context) error {
 	c, err := pgx.ConnectConfig(ctx, s.nodes[0])
 	if err != nil {
@@ -94,7 +98,7 @@ func (s *Shop) Drop(ctx context.Context) error {
 	}
 	defer func() { _ = c.Close(ctx) }()
 	var errs []error
-	for _, table := range s.data.tables {
+	for _, table := range s.created {
 		if _, err := c.PgConn().Exec(ctx, "drop table if exists "+s.prefix+table).ReadAll(); err != nil {
 			errs = append(errs, fmt.Errorf("shop: table not dropped: %s%s: %w", s.prefix, table, err))
 		}

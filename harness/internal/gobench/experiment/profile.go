@@ -147,13 +147,13 @@ func (m *Experiment) profileMemory(ctx context.Context, i int, c *gate.Cause) er
 	return nil
 }
 
-// profileDir returns an empty directory for a profiled run of a side of case i.
+// profileDir returns a new directory for a profiled run of a side of case i.
 func (m *Experiment) profileDir(i, side int, run string) (string, error) {
 	dir, err := filepath.Abs(filepath.Join(m.Out, "profiles", fmt.Sprintf("%d-%s-%s", i, [2]string{"base", "head"}[side], run)))
 	if err != nil {
 		return "", err
 	}
-	return dir, errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o777)) // an interrupted gate may have left files
+	return dir, wholefile.RenewOwnDir(dir) // an interrupted gate may have left files
 }
 
 // profileSides profiles both sides alternately. length is the zero value for a benchmark with the harness, which

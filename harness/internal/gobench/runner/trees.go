@@ -2,10 +2,12 @@ package runner
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 )
 
@@ -31,6 +33,9 @@ func (w *Workspace) CommitIn(name string) string {
 func (w *Workspace) CheckOut(ctx context.Context, name, commit string) (*Side, error) {
 	dir := w.treeDir(name)
 	if was := w.CommitIn(name); was != commit {
+		if w.trees[dir] == nil && !isOwnTree(ctx, dir) {
+			return nil, fmt.Errorf("%s exists, and no gate has checked it out: remove it", dir)
+		}
 		w.trees[dir] = &tree{} // first, since an interrupt can leave a partial tree
 		if err := w.moveTree(ctx, dir, commit, was != ""); err != nil {
 			return nil, err
@@ -55,8 +60,33 @@ func (w *Workspace) moveTree(ctx context.Context, dir, commit string, intact boo
 		return err
 	} else if _, err := w.Git(ctx, "worktree", "add", "--quiet", "--force", "--detach", dir, commit); err != nil {
 		return err
+	} else if err := markTree(ctx, dir); err != nil {
+		return err
 	}
 	return w.checkOutSubmodules(ctx, w.repository, dir)
+}
+
+// gitDirOf returns the directory in which git keeps the state of a worktree. The mark is there, because builds would see it in the tree.
+func gitDirOf(ctx context.Context, tree string) (string, error) {
+	dir, err := Git(ctx, tree, "--git-dir=.git", "rev-parse", "--absolute-git-dir")
+	return strings.TrimSpace(dir), err
+}
+
+func markTree(ctx context.Context, tree string) error {
+	dir, err := gitDirOf(context.WithoutCancel(ctx), tree)
+	if err != nil {
+		return err
+	}
+	return wholefile.MarkDir(dir)
+}
+
+// isOwnTree reports whether a path is free, or has a tree that a killed command has left.
+func isOwnTree(ctx context.Context, tree string) bool {
+	if wholefile.CheckOwnDir(tree) == nil {
+		return true
+	}
+	dir, err := gitDirOf(context.WithoutCancel(ctx), tree)
+	return err == nil && benchio.Exists(filepath.Join(dir, wholefile.DirMark))
 }
 
 // Place gives a side that was built elsewhere the tree with a name, at its commit: benchmarks read files.

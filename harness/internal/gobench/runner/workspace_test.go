@@ -69,3 +69,22 @@ func TestLockOfARemovedFolder(t *testing.T) {
 	require.False(t, first.lock.isCurrent())
 	require.NoError(t, first.lock.file.Close())
 }
+
+// A gate replaces the tree of a killed gate, but not the user's worktree at that path.
+func TestUsersTreeStays(t *testing.T) {
+	benchtest.TinyModule(t)
+	root, err := os.Getwd()
+	require.NoError(t, err)
+	for range 2 {
+		_, err = workspaceIn(root).CheckOut(t.Context(), "killed", "HEAD")
+		require.NoError(t, err)
+	}
+	tree := filepath.Join(root, Folder, "tree-mine")
+	out, err := exec.Command("git", "worktree", "add", "--detach", tree, "HEAD").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	m := workspaceIn(root)
+	_, err = m.CheckOut(t.Context(), "mine", "HEAD")
+	require.ErrorContains(t, err, "no gate has checked it out")
+	require.NoError(t, m.Close())
+	require.FileExists(t, filepath.Join(tree, "go.mod"))
+}

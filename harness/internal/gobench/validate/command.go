@@ -239,8 +239,8 @@ func (v *validation) prepare(ctx context.Context) (err error) {
 
 // checkOut returns an error if the run would replace anything in --out but the files of an earlier one.
 func (v *validation) checkOut() error {
-	if benchio.Exists(v.path(artifactsDir)) && !benchio.Exists(v.path(resultsFile)) && !benchio.Exists(v.path(resultsFile+partialEnd)) {
-		return fmt.Errorf("--out %s has %s, but no %s of an earlier run: choose another directory", v.options.out, artifactsDir, resultsFile)
+	if err := errors.Join(wholefile.CheckOwnDir(v.path(artifactsDir)), wholefile.CheckOwnDir(v.path(artifactsDir+partialEnd))); err != nil {
+		return fmt.Errorf("--out: %w", err)
 	}
 	return wholefile.CheckDirectory("--out", v.out, map[string]wholefile.Kind{resultsFile: wholefile.BenchmarkText, pageFile: wholefile.Page, recordFile: wholefile.ReportJSON})
 }

@@ -235,7 +235,7 @@ func TestSuitesAreDocumented(t *testing.T) {
 }
 
 func TestOutKeepsFilesOfOthers(t *testing.T) {
-	for _, name := range []string{resultsFile, pageFile, recordFile, filepath.Join(artifactsDir, "build.log")} {
+	for _, name := range []string{resultsFile, pageFile, recordFile, filepath.Join(artifactsDir, "build.log"), filepath.Join(artifactsDir+partialEnd, "notes")} {
 		dir, m := t.TempDir(), &fakeMachine{}
 		path := filepath.Join(dir, name)
 		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o750))

@@ -39,7 +39,7 @@ type failure struct {
 // measure runs the steps, and writes their text to resultsFile. After an error or an interrupt the files of an earlier
 // run are unchanged, and the text is beside them.
 func (v *validation) measure(ctx context.Context) error {
-	if err := os.RemoveAll(v.path(artifactsDir + partialEnd)); err != nil {
+	if err := wholefile.RenewOwnDir(v.path(artifactsDir + partialEnd)); err != nil {
 		return err
 	}
 	file, err := wholefile.Create(v.path(resultsFile), partialEnd)
@@ -54,7 +54,8 @@ func (v *validation) measure(ctx context.Context) error {
 		return errors.Join(err, file.Close())
 	}
 	// The page and the record of an earlier run must never stand beside these results.
-	for _, name := range []string{artifactsDir, pageFile, recordFile} {
+	err = wholefile.RemoveOwnDir(v.path(artifactsDir))
+	for _, name := range []string{pageFile, recordFile} { // checkOut has seen their kinds
 		err = errors.Join(err, os.RemoveAll(v.path(name)))
 	}
 	return errors.Join(err, os.Rename(v.path(artifactsDir+partialEnd), v.path(artifactsDir)), file.Commit())

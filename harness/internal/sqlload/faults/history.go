@@ -134,7 +134,7 @@ func (w *historyChecker) check(ctx context.Context) HistoryResult {
 		// The check of a long history can take all of the timeout. A table that stays is no anomaly, and the next run replaces it.
 		dropping, cancel := context.WithTimeout(context.WithoutCancel(ctx), w.timeout)
 		defer cancel()
-		_ = w.nodes.Exec(dropping, "drop table "+HistoryTable)
+		_ = w.nodes.With(dropping, func(conn *pgconn.PgConn) error { return listhistory.Drop(dropping, conn, HistoryTable) })
 		if w.lists.Appends() < historyMinAppends {
 			t.Transactions, err = 0, w.explainShortHistory()
 		}

@@ -2,8 +2,10 @@ package faults
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -81,8 +83,8 @@ func (t *target) End(e fault.Event) error {
 	return t.Cluster.End(e)
 }
 
-// builtIndex is the index that a fault builds.
-const builtIndex = "phantom_load_built"
+// builtIndex is the index that a fault builds. An interrupted build leaves it without a comment, so its random name is the mark.
+var builtIndex = "phantom_load_built_" + strings.ToLower(rand.Text())
 
 // buildIndex builds an index on the last column of the largest table while the load changes it.
 func (t *target) buildIndex(ctx context.Context, conn *pgconn.PgConn) error {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqlmark"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 	"github.com/phantomdb/phantomdb/harness/verify/isolation"
 )
@@ -35,18 +36,26 @@ type Recorder struct {
 	acknowledged map[uint64]string // lists by committed element; guarded by mu
 }
 
-// Create creates the table of lists, replacing an existing one, and returns its recorder.
+const mark sqlmark.Mark = "phantom load --faults"
+
+// Create creates the table of lists, replacing that of an earlier run, and returns its recorder.
 func Create(ctx context.Context, conn *pgconn.PgConn, table string) (*Recorder, error) {
-	for _, sql := range []string{
-		"drop table if exists " + table,
-		fmt.Sprintf("create table %s (id int primary key, list text not null)", table),
-		fmt.Sprintf("insert into %s select i, '' from generate_series(0, %d) i", table, maxLists-1),
-	} {
-		if _, err := conn.Exec(ctx, sql).ReadAll(); err != nil {
-			return nil, fmt.Errorf("%s: %w", sql, err)
-		}
+	err := Drop(ctx, conn, table)
+	if err == nil {
+		err = mark.Create(ctx, conn, sqlmark.Table(table), fmt.Sprintf("create table %s (id int primary key, list text not null)", table))
+	}
+	if err == nil {
+		err = conn.Exec(ctx, fmt.Sprintf("insert into %s select i, '' from generate_series(0, %d) i", table, maxLists-1)).Close()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("creating the table of lists: %w", err)
 	}
 	return &Recorder{table: table, began: time.Now(), acknowledged: map[uint64]string{}}, nil
+}
+
+// Drop drops the table of lists, if Create has made it.
+func Drop(ctx context.Context, conn *pgconn.PgConn, table string) error {
+	return mark.Drop(ctx, conn, sqlmark.Table(table))
 }
 
 // firstActive returns the number of the first active list.

@@ -157,22 +157,26 @@ func (c *Client) debug(v value) {
 
 // Run runs a script from start to end. After an error the open transaction is rolled back, and the connection can
 // be used again unless it is closed.
-func (c *Client) Run(ctx context.Context, s *Script) error { return c.RunIgnoring(ctx, s, nil) }
+func (c *Client) Run(ctx context.Context, s *Script) error { return c.RunFiltered(ctx, s, nil) }
 
-// RunIgnoring is like Run, but continues after a statement outside of a transaction whose error ignore accepts.
-func (c *Client) RunIgnoring(ctx context.Context, s *Script, ignore func(error) bool) error {
+// RunFiltered is like Run, but calls filter after each statement that leaves no transaction open. Its result replaces the statement's
+// error, which may be nil.
+func (c *Client) RunFiltered(ctx context.Context, s *Script, filter func(error) error) error {
 	c.rounds = c.rounds[:0]
 	c.setCheckpoint(0, false)
-	return c.run(ctx, s, ignore)
+	return c.run(ctx, s, filter)
 }
 
 // run executes a script from the checkpoint on. It fails if the script leaves a transaction or a pipeline open.
-func (c *Client) run(ctx context.Context, s *Script, ignore func(error) bool) error {
+func (c *Client) run(ctx context.Context, s *Script, filter func(error) error) error {
 	for i := c.checkpoint.step; i < len(s.steps); {
 		step, status := &s.steps[i], c.conn.TxStatus()
 		next, err := c.runTimedStep(ctx, s, i)
 		isIdle := c.pipeline == nil && c.conn.TxStatus() == 'I'
-		if err != nil && (ignore == nil || !isIdle || !ignore(err)) {
+		if filter != nil && isIdle && step.statement != nil {
+			err = filter(err)
+		}
+		if err != nil {
 			unknown := isOutcomeUnknown(c.conn, step.mayCommit(status), err)
 			if !unknown && isIdle && errors.As(err, new(resultError)) && step.mayCommit(status) {
 				c.noteCommit()

@@ -25,7 +25,8 @@ func (b *Command) Configure(cfg *run.Config) {
 	if b.has("no-vacuum") {
 		return
 	}
-	cfg.Prelude = []string{"vacuum pgbench_branches", "vacuum pgbench_tellers", "truncate pgbench_history"}
+	cfg.Prelude = []string{"vacuum pgbench_branches", "vacuum pgbench_tellers"}
+	cfg.EmptiesHistory = true
 	if b.has("vacuum-all") {
 		cfg.Prelude = append(cfg.Prelude, "vacuum analyze pgbench_accounts")
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqlmark"
 	"github.com/phantomdb/phantomdb/harness/load"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -20,7 +21,7 @@ import (
 // The statements of a probe. Each row counts its writes, so that the next write reveals any acknowledged write that
 // was lost.
 const (
-	probeTable = `create table if not exists phantom_probe (id text primary key, writes bigint not null, at timestamptz not null)`
+	probeTable = `create table phantom_probe (id text primary key, writes bigint not null, at timestamptz not null)`
 	probeOld   = `delete from phantom_probe where at < now() - interval '30 days'`
 	probeWrite = `insert into phantom_probe (id, writes, at) values ($1, 1, now())
 		on conflict (id) do update set writes = phantom_probe.writes + 1, at = now() returning writes`
@@ -28,6 +29,10 @@ const (
 	probePing   = `select 0` // until there is a row to read
 	probeDelete = `delete from phantom_probe where id = $1 returning writes`
 )
+
+const mark sqlmark.Mark = "phantom probe"
+
+var markedTable = sqlmark.Table("phantom_probe")
 
 // errSkipped is the error of an operation that was not sent, because the previous one exceeded the timeout.
 var errSkipped = fmt.Errorf("not sent, because the previous operation took too long: %w", context.DeadlineExceeded)
@@ -201,10 +206,11 @@ func (n *probedNode) lastAcknowledged() int64 {
 func (p *Prober) createTable(ctx context.Context, conn *pgconn.PgConn) error {
 	p.creating.Lock()
 	defer p.creating.Unlock()
-	_, err := conn.Exec(ctx, probeTable).ReadAll()
+	err := mark.Create(ctx, conn, markedTable, probeTable)
 	if err != nil {
-		// If two probes create the table at the same time, PostgreSQL returns an error to one of them. The table then exists.
-		_, err = conn.Exec(ctx, probeTable).ReadAll()
+		if exists, _ := mark.Check(ctx, conn, markedTable); exists { // another probe was faster
+			return nil
+		}
 	}
 	return err
 }
@@ -277,14 +283,15 @@ func (p *Prober) DeleteRows(ctx context.Context) {
 	}
 }
 
-// deleteOldRows deletes the rows that killed probes left more than 30 days ago. If that fails at all connected nodes, it is
+// deleteOldRows deletes the rows that killed probes left more than 30 days ago, if a probe has made the table. If that fails at all connected nodes, it is
 // left to the next probe.
 func (p *Prober) deleteOldRows(ctx context.Context) {
 	for _, n := range p.nodes {
 		if n.conn == nil {
 			continue
 		}
-		if _, err := n.conn.Exec(ctx, probeOld).ReadAll(); err == nil {
+		_, err := mark.Check(ctx, n.conn, markedTable)
+		if err == nil && n.conn.Exec(ctx, probeOld).Close() == nil {
 			return
 		}
 	}

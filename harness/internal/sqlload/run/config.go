@@ -40,6 +40,8 @@ type Config struct {
 	FindsScale bool              // inspect sets options.Scale from the tables of the built-in scripts
 	Recording  *replay.Recording // replaces the source
 	Prelude    []string          // statements before the run, which may fail
+	// EmptiesHistory truncates pgbench_history before the run, if the workload pgbench has made that table.
+	EmptiesHistory bool
 	// WritesOrigin lets a generated workload write to the database that it came from.
 	WritesOrigin bool
 

@@ -7,8 +7,11 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqlmark"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/datacheck"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/faults"
@@ -17,6 +20,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/result"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/schedule"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/workload"
 )
 
 // A Run runs one load: connect, then measure or any number of MeasureOnce, then close.
@@ -62,12 +66,22 @@ func (r *Run) Connect(ctx context.Context, c *cli.Console) (err error) {
 			c.Remark("load", "%s: %s; going on (-n skips it)", sql, errorkinds.Printable(err.Error()))
 		}
 	}
+	if cfg.EmptiesHistory {
+		_ = cfg.Nodes.With(ctx, func(conn *pgconn.PgConn) error { return emptyHistory(ctx, conn) }) // no transaction reads its rows
+	}
 	if cfg.Recording == nil {
 		if err := r.clients.connect(ctx, r.shared); err != nil {
 			return err
 		}
 	}
 	return r.checker.Begin(ctx)
+}
+
+func emptyHistory(ctx context.Context, conn *pgconn.PgConn) error {
+	if exists, err := workload.Mark("pgbench").Check(ctx, conn, sqlmark.Table("pgbench_history")); !exists || err != nil {
+		return err
+	}
+	return conn.Exec(ctx, "truncate pgbench_history").Close()
 }
 
 // Close closes all connections.

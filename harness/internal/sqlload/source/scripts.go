@@ -27,6 +27,7 @@ type Source struct {
 	MixTerminals *workload.Terminals // nil: the mix has none
 	mixName      string
 	IsBuiltin    bool // a script needs the tables of pgbench
+	WasChecked   bool // see workload.Filler
 }
 
 // KindOf returns the index of a script in the mix, or -1.

@@ -132,6 +132,6 @@ func (src *Source) withFiller(ctx context.Context, nodes dbserver.Nodes, o pgben
 		o.Protocol, o.Times = pgbench.Simple, nil
 		client := pgbench.NewClients(1, o)[0]
 		client.Connect(conn)
-		return do(&workload.Filler{Workload: src.Workload, Conn: conn, Client: client, Scale: max(o.Scale, 1), Seed: o.Seed})
+		return do(&workload.Filler{Workload: src.Workload, Conn: conn, Client: client, Scale: max(o.Scale, 1), Seed: o.Seed, WasChecked: src.WasChecked})
 	})
 }

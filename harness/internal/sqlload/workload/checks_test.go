@@ -123,7 +123,7 @@ func sentStatements(t *testing.T, conn *pgconn.PgConn, name, title, rows string,
 	client := pgbench.NewClients(1, pgbench.Options{Scale: 1})[0]
 	client.Connect(conn)
 	require.NoError(t, client.Define(w.Define))
-	require.NoError(t, client.RunIgnoring(t.Context(), w.Setup, func(error) bool { return true })) // an earlier call may have run it
+	require.NoError(t, client.RunFiltered(t.Context(), w.Setup, func(error) error { return nil })) // an earlier call may have run it
 	query(t, conn, rows)
 	script := w.Scripts[slices.IndexFunc(w.Scripts, func(s *pgbench.Script) bool { return s.Title == title })]
 	var trace strings.Builder

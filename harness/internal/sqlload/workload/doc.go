@@ -45,6 +45,9 @@
 //	[checks]                               a check a line
 //	order = select sum(orders) from shop_customer
 //
+// A table with [rows] that [setup] makes gets a line in its comment, such as "made by phantom load shop". Only tables with that line are
+// dropped, and [setup] does not run while one of these names belongs to another table. Without [setup], empty tables are filled, and never dropped.
+//
 // After an interrupt, [setup] or [finish] runs again from its top, and statements that fail with "already exists" are skipped. Its other
 // statements must be safe to repeat.
 package workload

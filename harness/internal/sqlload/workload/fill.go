@@ -2,6 +2,7 @@ package workload
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqlmark"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 )
@@ -21,16 +23,22 @@ import (
 //
 // While [setup] runs, the row of the workload is missing, and one whose name ends with setupSuffix stands in for it.
 const (
-	createStateSQL = `create table if not exists phantom_workload (name text primary key, scale bigint not null, seed bigint not null, filled boolean not null)`
+	createStateSQL = `create table phantom_workload (name text primary key, scale bigint not null, seed bigint not null, filled boolean not null)`
 	readStateSQL   = `select scale, seed, filled from phantom_workload where name = %s`
 	markBegunSQL   = `insert into phantom_workload (name, scale, seed, filled) values (%s, %s, %s, false)`
 	markFilledSQL  = `update phantom_workload set filled = true where name = %s`
 	deleteStateSQL = `delete from phantom_workload where name = %s`
 	countStatesSQL = `select count(*) from phantom_workload`
-	dropStateSQL   = `drop table if exists phantom_workload`
 
 	setupSuffix = "/setup" // the name of a workload has no slash
+
+	stateMark sqlmark.Mark = "phantom load"
 )
+
+var stateTable = sqlmark.Table("phantom_workload")
+
+// Mark returns the mark of the tables that [setup] of the workload with a name has made.
+func Mark(name string) sqlmark.Mark { return stateMark + " " + sqlmark.Mark(name) }
 
 // A Filler makes the tables of a workload.
 type Filler struct {
@@ -40,27 +48,45 @@ type Filler struct {
 	Client *pgbench.Client
 	Scale  int64
 	Seed   uint64
+	// WasChecked accepts filled tables as they are: the command has seen their marks, and a migration may have replaced them since.
+	WasChecked bool
 	// OnProgress is called periodically with a table and the share of it that was sent. Default: nothing.
 	OnProgress func(table string, share float64)
 }
 
 // Fill creates and fills the tables that are missing or incomplete, and then runs [finish]. It does nothing if an earlier
-// Fill has completed, and fails if that had another scale or seed.
+// Fill has completed, and fails if that had another scale or seed. It fails if [setup] would meet a table that it has not made.
 func (f *Filler) Fill(ctx context.Context) error {
 	if f.Setup == nil && f.Finish == nil && len(f.Tables) == 0 { // it runs on the user's tables, perhaps without the right to create any
 		return nil
 	}
-	if err := f.exec(ctx, createStateSQL); err != nil {
-		return err
+	row, err := f.readState(ctx, f.Name)
+	isFilled := row != nil && (string(row[2]) == "t" || string(row[2]) == "1") // MariaDB's booleans are numbers
+	var missing []string
+	if !isFilled || !f.WasChecked {
+		var refusal error
+		if missing, refusal = f.missingTables(ctx); refusal != nil {
+			return refusal
+		}
 	}
-	row, err := f.queryRow(ctx, fmt.Sprintf(readStateSQL, sqlrows.Literal(f.Name)))
 	switch {
+	case hasCode(err, "42P01"): // undefined_table
+		if err = stateMark.Create(ctx, f.Conn, stateTable, createStateSQL); err == nil || hasCode(err, "42P07") { // duplicate_table
+			err = f.setUp(ctx)
+		}
 	case err != nil:
 	case row == nil:
 		err = f.setUp(ctx)
+	case len(missing) > 0 && len(missing) == len(f.Tables): // the user has dropped them
+		row, err = nil, f.deleteState(ctx, f.Name)
+		if err == nil {
+			err = f.setUp(ctx)
+		}
+	case len(missing) > 0:
+		err = fmt.Errorf("table %s of %s is missing: remove the others with --drop", missing[0], f.Name)
 	case string(row[0]) != fmt.Sprint(f.Scale) || string(row[1]) != fmt.Sprint(int64(f.Seed)):
 		err = fmt.Errorf("the tables of %s are there with -s %s --random-seed %s: use these, or remove the tables with --drop", f.Name, row[0], row[1])
-	case string(row[2]) == "t" || string(row[2]) == "1": // MariaDB's booleans are numbers
+	case isFilled:
 		return nil
 	}
 	if err != nil {
@@ -77,16 +103,25 @@ func (f *Filler) Fill(ctx context.Context) error {
 	return f.exec(ctx, fmt.Sprintf(markFilledSQL, sqlrows.Literal(f.Name)))
 }
 
+// missingTables returns the names of the tables that [setup] has yet to make. Without [setup] the tables are the user's, and get no mark.
+func (f *Filler) missingTables(ctx context.Context) (missing []string, err error) {
+	for i := 0; err == nil && f.Setup != nil && i < len(f.Tables); i++ {
+		var exists bool
+		if exists, err = Mark(f.Name).Check(ctx, f.Conn, sqlmark.Table(f.Tables[i].Name)); !exists {
+			missing = append(missing, f.Tables[i].Name)
+		}
+	}
+	return missing, err
+}
+
 // setUp runs [setup], or resumes it, and records that filling has begun.
 func (f *Filler) setUp(ctx context.Context) error {
-	begun, err := f.queryRow(ctx, fmt.Sprintf(readStateSQL, sqlrows.Literal(f.Name+setupSuffix)))
+	begun, err := f.readState(ctx, f.Name+setupSuffix)
+	if err == nil && begun == nil {
+		err = f.markBegun(ctx, f.Name+setupSuffix)
+	}
 	if err != nil {
 		return err
-	}
-	if begun == nil && !f.anyTableExists(ctx) { // a later run must not take the user's own tables for the work of this one
-		if err := f.markBegun(ctx, f.Name+setupSuffix); err != nil {
-			return err
-		}
 	}
 	if err := f.run(ctx, f.Setup, begun != nil); err != nil {
 		return err
@@ -94,14 +129,15 @@ func (f *Filler) setUp(ctx context.Context) error {
 	if err := f.markBegun(ctx, f.Name); err != nil {
 		return err
 	}
-	return f.exec(ctx, fmt.Sprintf(deleteStateSQL, sqlrows.Literal(f.Name+setupSuffix)))
+	return f.deleteState(ctx, f.Name+setupSuffix)
 }
 
-// anyTableExists reports whether a table of the workload exists, or may exist.
-func (f *Filler) anyTableExists(ctx context.Context) bool {
-	return slices.ContainsFunc(f.Tables, func(t Table) bool {
-		return !hasCode(f.exec(ctx, "select * from "+t.Name+" limit 1"), "42P01", "3F000") // undefined_table, invalid_schema_name
-	})
+func (f *Filler) readState(ctx context.Context, name string) ([][]byte, error) {
+	return f.queryRow(ctx, fmt.Sprintf(readStateSQL, sqlrows.Literal(name)))
+}
+
+func (f *Filler) deleteState(ctx context.Context, name string) error {
+	return f.exec(ctx, fmt.Sprintf(deleteStateSQL, sqlrows.Literal(name)))
 }
 
 // markBegun inserts a row with this name into the bookkeeping table. The row has the scale and seed, and is not filled yet.
@@ -109,14 +145,31 @@ func (f *Filler) markBegun(ctx context.Context, name string) error {
 	return f.exec(ctx, fmt.Sprintf(markBegunSQL, sqlrows.Literal(name), fmt.Sprint(f.Scale), fmt.Sprint(int64(f.Seed))))
 }
 
-// Drop removes the tables, and the bookkeeping table unless another workload is in it.
+// Drop removes the tables that [setup] has made, and the bookkeeping table unless another workload is in it. The error names other
+// tables that have the workload's names.
 func (f *Filler) Drop(ctx context.Context) error {
-	var statements []string
+	var foreign error
 	for _, t := range slices.Backward(f.Tables) { // those that others refer to were made first
-		statements = append(statements, "drop table if exists "+t.Name)
+		if err := Mark(f.Name).Drop(ctx, f.Conn, sqlmark.Table(t.Name)); errors.Is(err, sqlmark.ErrForeign) {
+			foreign = errors.Join(foreign, err)
+		} else if err != nil {
+			return err
+		}
 	}
-	for _, sql := range append(statements, createStateSQL, fmt.Sprintf(deleteStateSQL, sqlrows.Literal(f.Name)), fmt.Sprintf(deleteStateSQL, sqlrows.Literal(f.Name+setupSuffix))) {
-		if err := f.exec(ctx, sql); err != nil {
+	return errors.Join(foreign, f.dropState(ctx))
+}
+
+// dropState removes the workload from the bookkeeping table, and drops that if it is empty and marked.
+func (f *Filler) dropState(ctx context.Context) error {
+	for _, name := range []string{f.Name, f.Name + setupSuffix} {
+		row, err := f.readState(ctx, name)
+		if hasCode(err, "42P01") {
+			return nil
+		}
+		if row != nil {
+			err = f.deleteState(ctx, name)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -124,7 +177,10 @@ func (f *Filler) Drop(ctx context.Context) error {
 	if err != nil || others == nil || string(others[0]) != "0" {
 		return err
 	}
-	return f.exec(ctx, dropStateSQL)
+	if err := stateMark.Drop(ctx, f.Conn, stateTable); !errors.Is(err, sqlmark.ErrForeign) { // releases up to 0.6.0 set no mark
+		return err
+	}
+	return nil
 }
 
 func (f *Filler) exec(ctx context.Context, sql string) error { return f.Conn.Exec(ctx, sql).Close() }
@@ -140,13 +196,39 @@ func (f *Filler) queryRow(ctx context.Context, sql string) ([][]byte, error) {
 
 // run runs a script, unless it is nil. If it resumes an earlier run, it skips the statements whose objects exist already. A count of
 // the finished statements would not do: a server may complete CREATE INDEX after its client has gone.
+//
+// It marks the tables as they appear: missingTables has found none of others. It marks all again at the end, because a statement may
+// have replaced a table or its comment.
 func (f *Filler) run(ctx context.Context, s *pgbench.Script, resumes bool) error {
 	if s == nil {
 		return nil
 	}
-	return f.Client.RunIgnoring(ctx, s, func(err error) bool {
-		return resumes && hasCode(err, "42P07", "42710", "42701", "42723", "42P06") // a duplicate table or index, object, column, function, schema
+	longer, cancel := sqlmark.WithGrace(ctx)
+	defer cancel()
+	var own []Table
+	if f.Setup != nil {
+		own = f.Tables
+	}
+	unmarked := own
+	err := f.Client.RunFiltered(longer, s, func(err error) error {
+		if resumes && hasCode(err, "42P07", "42710", "42701", "42723", "42P06") { // a duplicate table or index, object, column, function, schema
+			err = nil
+		}
+		for exists := true; exists && err == nil && len(unmarked) > 0; { // they are usually made in this order
+			if exists, err = Mark(f.Name).Set(longer, f.Conn, sqlmark.Table(unmarked[0].Name)); exists {
+				unmarked = unmarked[1:]
+			}
+		}
+		return cmp.Or(err, ctx.Err())
 	})
+	if hasCode(err, "42P07") && s == f.Setup { // another client may have made one of the tables meanwhile
+		return err
+	}
+	for _, t := range own {
+		_, unset := Mark(f.Name).Set(longer, f.Conn, sqlmark.Table(t.Name))
+		err = cmp.Or(err, unset)
+	}
+	return err
 }
 
 // hasCode reports whether err is the answer of a server with one of these SQLSTATEs.

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqlmark"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/workload"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
@@ -59,8 +60,42 @@ func TestFillResumesAndDropLeavesNothing(t *testing.T) {
 	require.NoError(t, other.Drop(ctx))
 	require.Empty(t, query(t, conn, tables))
 
-	query(t, conn, "create table shop_b (id int, n int)")
-	for range 2 {
-		require.ErrorContains(t, shop.Fill(ctx), "already exists", "a table of the user is never filled")
+	// The user's table is not filled, changed or dropped, whatever the bookkeeping says.
+	requireSpared := func(f *workload.Filler) {
+		t.Helper()
+		query(t, conn, "drop table if exists shop_b; create table shop_b (id int, n int); insert into shop_b values (7)")
+		require.ErrorIs(t, f.Fill(ctx), sqlmark.ErrForeign)
+		require.ErrorContains(t, f.Drop(ctx), "table shop_b already exists")
+		require.Len(t, query(t, conn, tables), 1)
+		require.Len(t, query(t, conn, "select from shop_b"), 1)
+		query(t, conn, "drop table shop_b")
 	}
+	requireSpared(shop)
+	require.NoError(t, shop.Fill(ctx))
+	query(t, conn, "drop table shop_b")
+	require.ErrorContains(t, shop.Fill(ctx), "shop_b of shop is missing")
+	migrated := *shop
+	migrated.WasChecked = true
+	require.NoError(t, migrated.Fill(ctx))
+	requireSpared(shop)
+	require.Error(t, newFiller(t, conn, "shop", 1).Fill(ctx))
+	requireSpared(shop)
+	parse := func(text string) *workload.Filler {
+		f := newFiller(t, conn, "shop", 0)
+		w, err := workload.Parse("shop.load", text+"\n[rows shop_b 1]\n:i | 0\n[script s]\nselect 1;")
+		require.NoError(t, err)
+		f.Workload = w
+		return f
+	}
+	replacing := parse("[setup]\ndrop table if exists shop_b;\ncreate table if not exists shop_b (id int, n int);\n[finish]\ncomment on table shop_b is 'mine';")
+	requireSpared(replacing)
+	for range 2 { // also after the user has dropped the tables by hand
+		require.NoError(t, replacing.Fill(ctx))
+		require.Len(t, query(t, conn, "select from shop_b where obj_description(tableoid, 'pg_class') = e'mine\\nmade by phantom load shop'"), 1)
+		query(t, conn, "drop table shop_b")
+	}
+	require.NoError(t, replacing.Drop(ctx))
+	query(t, conn, "create table shop_b (id int, n int)")
+	require.NoError(t, parse("").Fill(ctx))
+	require.ErrorIs(t, parse("").Drop(ctx), sqlmark.ErrForeign, "a table that the workload has only filled")
 }
