@@ -80,6 +80,9 @@ func (c *compiler) lateral(j *plan.Join, need needs) (operator, layout, error) {
 		pairs := newJoinProbe(&p, r, inSmallBatches(left(r), 1))
 		pairs.lateralMemory.r = r
 		pairs.lateral = func(b *batch.Batch) error { return pairs.runRight(q, b) }
+		if j.Sequenced {
+			pairs.streamRight(q)
+		}
 		return pairs.next
 	}, l, err
 }
@@ -103,18 +106,50 @@ func inSmallBatches(next cursor, n int) cursor {
 	}
 }
 
-// runRight computes the right side of a lateral join for the only row of b. It makes the result the probe's build
-// side, with all rows in one hash chain that this row matches.
+// runRight computes the right side of a lateral join for the only row of b.
 func (p *joinProbe) runRight(q *subquery, b *batch.Batch) error {
-	row := b.Pick[0]
 	of, err := q.outerValues(p.r, b, b.Pick)
 	if err != nil {
 		return err
 	}
+	return p.buildRight(b, func(add func(*batch.Batch) error) error { return q.run(p.r, rowValues(of, b.Pick[0]), add) })
+}
+
+// streamRight makes an inner lateral join hold one batch of its right side at a time, which may be most of the query. The probe gets each
+// left row once for each such batch.
+func (p *joinProbe) streamRight(q *subquery) {
+	var row, matches *batch.Batch
+	var right cursor
+	left := p.leftInput
+	p.lateral = func(b *batch.Batch) error {
+		return p.buildRight(b, func(add func(*batch.Batch) error) error { return add(matches) })
+	}
+	p.leftInput = func() (_ *batch.Batch, err error) {
+		for {
+			if right == nil {
+				if row, err = left(); row == nil || err != nil {
+					return nil, err
+				}
+				of, err := q.outerValues(p.r, row, row.Pick)
+				if err != nil {
+					return nil, err
+				}
+				right = p.r.beginSubquery(q.Program, rowValues(of, row.Pick[0]))
+			}
+			if matches, err = right(); matches != nil || err != nil {
+				return row, err
+			}
+			right = nil
+		}
+	}
+}
+
+// buildRight makes the rows that produce adds the probe's build side, all in one hash chain that the only row of b matches.
+func (p *joinProbe) buildRight(b *batch.Batch, produce func(add func(*batch.Batch) error) error) error {
 	p.store = newColumnStore(&p.buildLayout)
 	p.lateralMemory.setReserved(0)
 	from := make([]*batch.Vector, len(p.rightColumns))
-	err = q.run(p.r, rowValues(of, row), func(b *batch.Batch) error {
+	err := produce(func(b *batch.Batch) error {
 		for i, at := range p.rightColumns {
 			from[i] = b.Columns[at]
 		}
@@ -136,6 +171,6 @@ func (p *joinProbe) runRight(q *subquery, b *batch.Batch) error {
 	if len(p.numbers) < b.Rows {
 		p.numbers = make([]int32, b.Rows)
 	}
-	p.numbers[row] = 0
+	p.numbers[b.Pick[0]] = 0
 	return err
 }

@@ -261,13 +261,24 @@ func (n *nestedRun) end() {
 }
 
 // beginNested starts p as part of r, for a consumer that may stop before its last row. r then recycles it.
-func (r *run) beginNested(p *Program, in *Input) cursor {
+func (r *run) beginNested(p *Program, in *Input) cursor { return r.addNested().begin(p, r, in) }
+
+// beginSubquery is beginNested for a subquery with the values of an outer row.
+func (r *run) beginSubquery(p *Program, outer []value.Value) cursor {
+	n := r.addNested()
+	n.program, n.run = p, p.begin(r.ctx, r.input, outer)
+	n.run.outermost, n.run.parent = r.outermostRun(), r
+	n.rows = p.root(n.run)
+	return n.next
+}
+
+// addNested returns a nestedRun that r ends with itself.
+func (r *run) addNested() *nestedRun {
 	for r.nested != nil && r.nested.run == nil {
 		r.nested = r.nested.previous
 	}
-	n := &nestedRun{previous: r.nested}
-	r.nested = n
-	return n.begin(p, r, in)
+	r.nested = &nestedRun{previous: r.nested}
+	return r.nested
 }
 
 // resultColumns selects the result columns of a batch.

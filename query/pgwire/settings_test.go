@@ -75,7 +75,8 @@ func (s *server) answer(t *testing.T, parameters string, statements ...string) (
 func TestRoleAtLogin(t *testing.T) {
 	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
-	require.Empty(t, s.answer(t, "user=root", "create role reader", "create role other", "create role app login in role reader", "create table orders (id int)"))
+	require.Empty(t, s.answer(t, "user=root", "create role reader", "create role other", "create role app login in role reader", "create table orders (id int)",
+		"create role job login in role reader, other", "alter role job set role reader", "alter database shop set role other"))
 	const asReader = "user=root options='-c role=reader'"
 	for _, c := range []struct{ login, statements, want string }{
 		{asReader, "select 1", "reader"},
@@ -92,6 +93,10 @@ func TestRoleAtLogin(t *testing.T) {
 		{"user=app options=--role=reader", "select 1", "reader"},
 		{"user=app role=other", "select 1", "42501"},
 		{"user=app role=raeder", "select 1", "22023"},
+		{"user=job dbname=shop", "set role other; discard all", "reader"},
+		{"user=job role=none", "select 1", "job"},
+		{"user=root dbname=shop", "select 1", "other"},
+		{"user=app dbname=shop", "select 1", "app"},
 		{"user=root session_authorization=reader", "select 1", "55P02"},
 	} {
 		require.Equal(t, c.want, s.answer(t, c.login, append(strings.Split(c.statements, "; "), "select current_user")...), "%+v", c)

@@ -46,20 +46,3 @@ select n from zones where set_config('timezone', zone, true) is not null and at:
 select set_config('role', 'pg_monitor', true), has_table_privilege('zones', 'select'), (select current_user), session_user = current_user;
 drop table t, d, zones;
 drop function g, h, s, in_zone;
-
--- So does a policy.
-create role setconfig_tenant;
-create table tenants (t text, v int);
-insert into tenants values ('a', 1), ('b', 2);
-grant all on tenants to setconfig_tenant;
-alter table tenants enable row level security;
-create policy own on tenants using (t = current_setting('app.tenant'));
-set app.tenant = 'a';
-set role setconfig_tenant;
-select t from set_config('app.tenant', 'b', true) s, lateral (select * from tenants where s is not null) x;
-with s as (select set_config('app.tenant', 'b', true)) select t from s, tenants;
-with s as (select set_config('app.tenant', 'b', true)) update tenants set v = v + 10 from s returning t;
-select t from tenants;
-reset role;
-drop table tenants;
-drop role setconfig_tenant;

@@ -78,6 +78,8 @@ type Join struct {
 	Left, Right Rel
 	On          *Expr // nil for a cross join
 	Lateral     bool
+	// Sequenced says that the right side of an inner lateral join must start after each left row, whether it refers to the row or not.
+	Sequenced bool
 	// method is the method that the search for the join order has assumed. alternatives are those that were compared, the
 	// chosen one first.
 	method       JoinMethod

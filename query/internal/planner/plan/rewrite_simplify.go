@@ -193,7 +193,7 @@ func (o *optimizer) join(r *Join) Rel {
 			c.On = nil
 		}
 	}
-	if c.Lateral {
+	if c.Lateral && !c.Sequenced {
 		var referenced ColumnSet
 		referenced.addRelReferences(c.Right)
 		c.Lateral = referenced.Intersects(OutputSet(c.Left))

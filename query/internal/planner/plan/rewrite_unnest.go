@@ -369,7 +369,7 @@ func (p *decorrelator) joinedValue(right Rel, id ID, t value.Type) (*Expr, bool)
 // unnestLateral turns a lateral join into an ordinary join, or else inlines its right side. It returns r if neither is
 // possible.
 func (o *optimizer) unnestLateral(r *Join) Rel {
-	if Volatile(r.Right) {
+	if r.Sequenced || Volatile(r.Right) {
 		return r
 	}
 	p := &decorrelator{optimizer: o, outer: OutputSet(r.Left)}

@@ -35,7 +35,7 @@ func FollowChanges(q *plan.Query) {
 		}
 		return inCurrentStyle(&c)
 	}
-	q.Rel = plan.MapAfterSettingChanges(q.Rel, follow)
+	plan.FollowSettingChanges(q, follow)
 }
 
 // factsOfSettings are the facts that depend on the role or the search path.

@@ -10,6 +10,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
 	"github.com/phantomdb/phantomdb/query/internal/state/catalogcache"
@@ -276,8 +277,11 @@ func (ch *Change) changedDefaults(defaults map[string]string, set *pgquery.Varia
 		delete(next, name)
 		return next, nil
 	}
-	if settings.IsRoleSetting(name) { // such a setting cannot be checked for the role that logs in
-		return nil, sqlstate.New(sqlstate.CannotChangeNow, "parameter %q cannot be changed by ALTER ROLE or ALTER DATABASE", name)
+	switch {
+	case name == settings.SessionAuthorization:
+		return nil, sqlstate.New(sqlstate.CannotChangeNow, "parameter %q cannot be changed by ALTER ROLE or ALTER DATABASE", name).With("", "Set role instead.")
+	case name == settings.Role && !ch.Runner.SupportsFormat(meta.FormatDefaultRole):
+		return nil, runner.ErrBeforeUpgrade("a default for role is", "Nodes of the old version would ignore it.")
 	}
 	if next == nil {
 		next = map[string]string{}
