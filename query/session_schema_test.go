@@ -60,7 +60,7 @@ func TestSearchPath(t *testing.T) {
 func TestOwnSchema(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 1, 0)
-		ann := enter(t, w.Engines[0], "shop")
+		ann := createAndEnter(t, w.Engines[0], "shop")
 		play(t, ann.Session, []step{
 			{"create schema authorization ann", nil}, {"create table t (id int primary key)", nil}, {"select 't'::regclass, current_schema", []string{"t|ann"}},
 			{"select * from public.t", []string{"!42P01"}}, {"select * from ann.t", []string{}},
