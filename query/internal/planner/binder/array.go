@@ -173,25 +173,47 @@ func (b *binder) castArray(e *plan.Expr, t value.Type, at int) (*plan.Expr, erro
 	if t.Kind == value.Array && !isArray(e) {
 		e = b.asArray(e)
 	}
-	from, to := e.Type.ElementType(), t.ElementType()
 	switch {
 	case e.Type == t:
 		return e, nil
 	case categoryOf(t.Kind) == typeinfo.String:
 		return plan.Convert(b.objectName(e), t), nil
-	case categoryOf(e.Kind()) == typeinfo.String && t.Kind == value.Array && !isRegType(to):
+	case categoryOf(e.Kind()) == typeinfo.String && !isOIDType(t.ElementType()):
 		return plan.Convert(e, t), nil
-	case !isArray(e) || t.Kind != value.Array || from.Kind != value.Null && to.Kind != value.Null && !value.Castable(from.Kind, to.Kind):
-		return nil, sqlstate.New(sqlstate.CannotCoerce, "cannot cast type %s to %s", typeText(e.Type), typeText(t)).At(at)
-	case isRegType(from) != isRegType(to):
-		return plan.MapElements(e, to, func(item *plan.Expr) *plan.Expr {
-			if e, err := b.castRegType(item, to, at); err == nil {
-				return e
-			}
-			return item
-		}), nil
+	case categoryOf(e.Kind()) == typeinfo.String: // the elements are names, or may be negative
+		e = plan.Convert(e, value.ArrayOf(value.Type{Kind: value.Text}))
 	}
-	return plan.Convert(e, t), nil
+	if isArray(e) && t.Kind == value.Array {
+		converted, err := b.castElements(e, t, at)
+		if sqlstate.Of(err) != sqlstate.CannotCoerce {
+			return converted, err
+		}
+	}
+	return nil, sqlstate.New(sqlstate.CannotCoerce, "cannot cast type %s to %s", typeText(e.Type), typeText(t)).At(at)
+}
+
+// castElements binds the cast of an element, and applies it to each element of an array.
+func (b *binder) castElements(list *plan.Expr, t value.Type, at int) (*plan.Expr, error) {
+	if list.Type.Element == value.Null || t.Element == value.Null {
+		return plan.Convert(list, t), nil
+	}
+	item := plan.ElementRef(list)
+	cast, err := b.castTo(item, t.ElementType(), at)
+	if err != nil {
+		return nil, err
+	}
+	// The last steps of that cast stay casts of the whole array, which other nodes can compute, and to which the session's settings apply.
+	var apply func(step *plan.Expr, t value.Type) *plan.Expr
+	apply = func(step *plan.Expr, t value.Type) *plan.Expr {
+		switch {
+		case step == item, step.Op == plan.Cast && step.Args[0] == item:
+			return plan.Convert(list, t)
+		case step.Op == plan.Cast:
+			return plan.Convert(apply(step.Args[0], value.ArrayOf(step.Args[0].Type)), t)
+		}
+		return retyped(plan.MapElements(list, step.Type, func(*plan.Expr) *plan.Expr { return step }), t)
+	}
+	return apply(cast, t), nil
 }
 
 // bindSubscripts binds subscripts or a slice of list: an array, a jsonb, a name, or a type with a subscriptFunction. x has only subscripts.

@@ -501,7 +501,7 @@ func (b *binder) assign(e *plan.Expr, c *catalog.Column) (*plan.Expr, error) {
 			return nil, err
 		}
 		return plan.Assignment(e, c.Type), nil
-	case isOIDType(c.Type) && IsAssignable(e.Type, c.Type):
+	case isOIDType(plan.ScalarType(c.Type)) && IsAssignable(e.Type, c.Type):
 		return b.castTo(asOperand(e), c.Type, e.At)
 	case isRegType(plan.ScalarType(e.Type)) && plan.IsString(plan.ScalarType(c.Type)):
 		return b.assign(b.objectName(e), c)

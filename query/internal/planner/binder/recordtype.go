@@ -100,7 +100,7 @@ func (b *binder) castRecord(e *plan.Expr, t value.Type, at int) (*plan.Expr, err
 		return b.convertRecord(e, t, func(e *plan.Expr, t value.Type) (*plan.Expr, error) { return b.castTo(e, t, at) })
 	case e.Kind() == t.Kind && e.Type.Element == t.Element && (t.Anonymous() || e.Type.OID == t.OID):
 		return e, nil
-	case e.Kind() == value.Text || t.Kind == value.Array && e.Type.Element == value.Text:
+	case e.Kind() == value.Text || (t.Kind == value.Array && plan.IsString(e.Type.ElementType())):
 		return b.checkFieldDomains(plan.Convert(e, t))
 	}
 	return nil, sqlstate.New(sqlstate.CannotCoerce, "cannot cast type %s to %s", typeText(e.Type), typeText(t)).At(at)

@@ -124,24 +124,32 @@ func isRelabel(e *Expr) bool {
 	return e.Op == Cast && e.Type.Base() == (value.Type{Kind: value.Text}) && e.Args[0].Kind() == value.Text && !e.Args[0].Type.Fixed
 }
 
+// ElementRef returns the expression that MapElements passes to its function.
+func ElementRef(list *Expr) *Expr {
+	return &Expr{Op: Column, Type: list.Type.ElementType(), At: list.At}
+}
+
 // MapElements returns an expression that applies fn to each element of the array list. The result has elements of
 // elementType. Only the session's node can evaluate it.
 func MapElements(list *Expr, elementType value.Type, fn func(item *Expr) *Expr) *Expr {
-	item := &Expr{Op: Column, Type: list.Type.ElementType(), At: list.At}
-	const start ID = 1 // Evaluate has no transaction, so Now becomes a second argument
+	item := ElementRef(list)
 	args, argKinds := []*Expr{list}, kinds{value.Array}
 	e := fn(item).Rewrite(func(e *Expr) *Expr {
-		if e.Op != Now {
+		if e.Op != Now && e.Op != Param { // Evaluate has no statement, so these become further arguments
 			return e
 		}
-		args, argKinds = []*Expr{list, e}, kinds{value.Array, e.Kind()}
-		return ColumnRef(start, e.Type)
+		args, argKinds = append(args, e), append(argKinds, e.Kind())
+		return ColumnRef(ID(len(args)-1), e.Type)
 	})
 	f := function.LocalContext(function.Scalar{Name: "elements", Args: argKinds, Result: value.Array}, func(ctx context.Context, a []value.Value) (value.Value, error) {
-		items := a[0].Elements()
+		items, columns := a[0].Elements(), map[ID]value.Value{}
+		for i, v := range a {
+			columns[ID(i)] = v
+		}
 		for i, v := range items {
+			columns[item.ID] = v
 			var err error
-			if items[i], err = Evaluate(ctx, e, map[ID]value.Value{item.ID: v, start: a[len(a)-1]}); err != nil {
+			if items[i], err = Evaluate(ctx, e, columns); err != nil {
 				return value.Value{}, err
 			}
 		}
