@@ -170,7 +170,7 @@ func New(n *cluster.Node, c *txn.Client, o Options) (*Engine, error) {
 	tablelock.Serve(e.runner, e.gatesOf)
 	c.OnAnnounce(e.handleAnnouncement)
 	e.runner.ServeRowIDs()
-	e.sequences.ServeLoans()
+	e.sequences.Serve()
 	e.statements.Serve(e.runner)
 	e.nodes = monitor.NewNodes(e.runner)
 	e.checker = consistency.New(e.runner, parentKey)

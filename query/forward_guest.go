@@ -37,7 +37,7 @@ type guestWork struct {
 	bytes    int           // of its rows and notices
 	pending  *Result       // of the running step if the transaction commits inside it; may be nil
 	declined bool
-	// uncached has the numbers that the guest has drawn from sequences with CACHE 1. They can return unless it has tried to commit.
+	// uncached has the numbers that the guest has drawn from ordered sequences. They can return unless it has tried to commit.
 	uncached       sequence.Loan
 	hasTriedCommit bool
 }

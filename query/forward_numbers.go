@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/state/sequence"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -11,7 +12,7 @@ import (
 
 // Forwarded work takes the numbers of sequences from the blocks of its origin, by a sequence.Loan. The request has those that the probe has
 // drawn, or that the work will probably need. The guest borrows further ones. It also borrows anew when a lock has ordered the work after
-// another transaction, which may have drawn later numbers.
+// another transaction, which may have drawn later numbers. Nothing is drawn ahead from an ordered sequence: the guest asks its leaseholder.
 
 // drawNumbers returns the next n numbers of a sequence, and remembers the last for currval.
 func (ss *sessionSequences) drawNumbers(ctx context.Context, oid int64, q *catalog.Sequence, n int) (list []int64, err error) {
@@ -19,6 +20,9 @@ func (ss *sessionSequences) drawNumbers(ctx context.Context, oid int64, q *catal
 	f := s.forwarding
 	if f != nil && f.probe.IsWatching() && countDraws(f.drawn)+n > sequence.MaxSpare {
 		_ = f.probe.Pin() // stopError returns its error
+	}
+	if f != nil && f.probe.IsWatching() && q.IsOrdered() {
+		f.leaveForSequence(q)
 	}
 	switch {
 	case s.stopError() != nil:
@@ -44,12 +48,31 @@ func countDraws(list []sequence.Draw) (n int) {
 	return n
 }
 
+// leaveForSequence stops a statement before it asks another node for numbers, if its rows probably go to the end of the changed table.
+// If the leaseholder there also has the sequence, the numbers then cost no round trip.
+func (f *forwarding) leaveForSequence(q *catalog.Sequence) {
+	t, node := f.changed, f.session.engine.runner.Node
+	if t == nil || f.probe.IsDry() {
+		return
+	}
+	server, _ := node.LeaderOf(f.session.db.Root().SequenceKey(q))
+	if server == 0 || server == node.ID() {
+		return
+	}
+	start, _ := t.Span(max(t.Group.Buckets-1, 0))
+	last := start + "\xff\xff\xff\xff" // after the keys of the numbers so far
+	appends := t.Group.Buckets <= 1 && len(t.Key) > 0 && slices.Contains(t.OwnedBy(t.Key[0]), q.ID)
+	if leaseholder, _ := node.LeaderOf(last); leaseholder == server || (appends && leaseholder != node.ID()) {
+		_ = f.probe.Reach(last, leaseholder) // stopError returns its error
+	}
+}
+
 // drawUnderProbe draws numbers for a statement that may yet be forwarded. A dry run only guesses them: its statement may never run, or
 // only after earlier ones have waited for locks.
 func (f *forwarding) drawUnderProbe(ctx context.Context, oid int64, q *catalog.Sequence, n int) (list []int64, err error) {
 	s := f.session
 	if f.probe.IsDry() {
-		list = s.engine.sequences.Guess(s.db.Root(), q, sequence.DrawOf(f.drawn, oid).Count, n)
+		list = s.engine.sequences.Guess(s.db.Root(), oid, q, &s.sequences.history, sequence.DrawOf(f.drawn, oid).Count, n)
 	} else {
 		list, err = s.engine.sequences.Lend(ctx, &f.loan, s.db.Root(), oid, q, n, 0)
 	}
@@ -68,7 +91,7 @@ func (f *forwarding) openLoan(ctx context.Context, expected, drawn []sequence.Dr
 			continue
 		}
 		// After an error the guest borrows the numbers, if it needs them.
-		if q, err := s.sequences.byOID(ctx, d.Sequence); err == nil && q.Cache != 1 {
+		if q, err := s.sequences.byOID(ctx, d.Sequence); err == nil && !q.IsOrdered() {
 			list, _ := s.engine.sequences.Lend(ctx, loan, s.db.Root(), d.Sequence, q, 0, n)
 			room -= len(list)
 		}
@@ -90,7 +113,8 @@ func (g *guestWork) drawNumbers(ctx context.Context, oid int64, q *catalog.Seque
 	if g.reply.Draws = sequence.AddDraw(g.reply.Draws, oid, list); len(list) == n {
 		return list, nil
 	}
-	if q.Cache == 1 { // it has no blocks
+	// An origin of an older release has blocks of a sequence without CACHE, and its session's numbers would go back.
+	if q.Cache == 1 || (q.IsOrdered() && s.engine.runner.SupportsFormat(meta.FormatOrderedSequences)) {
 		more, err := cache.Lend(ctx, &g.uncached, root, oid, q, n-len(list), 0)
 		g.reply.Draws = sequence.AddDraw(g.reply.Draws, oid, more)
 		return append(list, more...), err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
@@ -34,6 +35,7 @@ type forwarding struct {
 
 	// The rest belongs to the statement that the probe watches.
 	drawn   []sequence.Draw
+	changed *catalog.Table    // by the plan that has begun last; may be nil
 	notices []*sqlstate.Error // which the client must not get twice
 	commits bool              // it may commit writes, and not only lock
 	// A dry run skips a statement that only reads, unless runsReads is set. skippedRead says that it has.
@@ -83,6 +85,7 @@ func (st *statement) runAtLeaseholder(ctx context.Context) (r *Result, err error
 func (f *forwarding) startProbe(now time.Time, dry bool) {
 	f.probe.Start(now, dry)
 	f.drawn, f.skippedRead, f.commits = f.drawn[:0], false, false
+	f.changed = nil
 }
 
 // ownForwarding returns s.forwarding, which a session on a single node never needs.
@@ -124,6 +127,9 @@ func (st *statement) showToProbe(p *compiled) error {
 	bound := p.query.bound
 	f.probe.Enter(st.scan.Text(), p.locks() || bound.Changes || bound.Within, bound.Procedures)
 	f.commits = f.commits || p.change != nil || bound.Changes || bound.Procedures
+	if p.change != nil {
+		f.changed = p.change.Table
+	}
 	if f.probe.IsDry() && !f.probe.Writes() && !f.runsReads {
 		f.skippedRead = len(p.tables) > 0
 		return f.probe.Skip()

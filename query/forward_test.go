@@ -30,8 +30,14 @@ type forwardingCluster struct {
 	notices        []string       // of far
 }
 
-func bootForwarding(t *testing.T) *forwardingCluster {
-	w := &forwardingCluster{t: t, testCluster: bootWith(t, 3, 0, func(o *cluster.Options) { o.LoadWindow = time.Hour }, func(o *txn.Options) { o.Policy = lock.Detect })}
+func bootForwarding(t *testing.T, but ...func(*cluster.Options)) *forwardingCluster {
+	configure := func(o *cluster.Options) {
+		o.LoadWindow = time.Hour
+		for _, change := range but {
+			change(o)
+		}
+	}
+	w := &forwardingCluster{t: t, testCluster: bootWith(t, 3, 0, configure, func(o *txn.Options) { o.Policy = lock.Detect })}
 	sqltest.RunEach(t, w.Sessions(t)[0],
 		"create table counters (id int primary key, n int not null)", "insert into counters select g, 0 from generate_series(1, 10) g",
 		"create table events (id serial primary key, note text)", "create table lines (n int)")

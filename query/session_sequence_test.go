@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
-	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
@@ -21,7 +20,7 @@ import (
 func TestSequenceNumbersAreUnique(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 3, 1)
-		play(t, w.Engines[0].Session(), []step{{"create sequence q", nil}, {"create sequence strict cache 1", nil}})
+		play(t, w.Engines[0].Session(), []step{{"create sequence q cache 100", nil}, {"create sequence strict", nil}})
 		const each = 60
 		var mu sync.Mutex
 		seen := map[string][]int{}
@@ -68,18 +67,6 @@ func TestSequenceNumbersAreUnique(t *testing.T) {
 		}
 		last := seen["strict"][len(seen["strict"])-1]
 		require.Len(t, seen["strict"], last, "gaps")
-	})
-}
-
-// With CACHE 1, numbers ascend in the order of the calls, whichever nodes serve them.
-func TestStrictSequence(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, 2, 1)
-		s := []*query.Session{w.Engines[0].Session(), w.Engines[1].Session()}
-		play(t, s[0], []step{{"create sequence q cache 1", nil}})
-		for i := range 20 {
-			play(t, s[i%2], []step{{"select nextval('q')", []string{strconv.Itoa(i + 1)}}})
-		}
 	})
 }
 

@@ -253,6 +253,7 @@ type plannedQuery struct {
 	program   *exec.Program
 	rowPlan   *exec.RowPlan                      // nil unless the query reads few rows by key
 	pagePlan  *exec.RowPlan                      // nil unless it reads few rows otherwise, so that a run may need the program
+	drawsMany bool                               // in a cluster these two would make a round trip for each number of a sequence
 	scans     atomicptr.Pointer[[]*atomic.Int64] // see countScans
 	calls     plan.Calls                         // of user-defined functions; 0 unless bound.Procedures
 	known     *plan.OptimizerInput               // for estimates; nil without statistics
@@ -304,6 +305,7 @@ func (q *plannedQuery) compileRowPlan() {
 	default:
 		q.rowPlan = p
 	}
+	q.drawsMany = cmp.Or(q.rowPlan, q.pagePlan) != nil && cmp.Or(q.rowPlan, q.pagePlan).CallsSession() && plan.DrawsForManyRows(q.Rel)
 }
 
 // estimates returns the estimated rows of operators, for one goroutine. It returns nil without statistics.

@@ -118,7 +118,8 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 	q.countScans(&st.session.db.counters)
 	toCursor := into.cursor != nil && !st.verify && q.Hidden == 0
 	rows, err := [][]value.Value(nil), exec.ErrNeedsProgram
-	if p := cmp.Or(q.rowPlan, q.pagePlan); p != nil && st.report == nil && !toCursor {
+	needsBatches := toCursor || (q.drawsMany && !st.session.engine.runner.IsSingleNode())
+	if p := cmp.Or(q.rowPlan, q.pagePlan); p != nil && st.report == nil && !needsBatches {
 		rows, err = st.runRowPlan(ctx, tx, p, params, now)
 	}
 	if errors.Is(err, exec.ErrNeedsProgram) {

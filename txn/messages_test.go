@@ -186,6 +186,10 @@ func TestMessagesKeepTheirBytes(t *testing.T) {
 		m.pinShard(protocol.ServiceLease, nil)
 		m.pinNode(protocol.ServiceClose, protocol.CloseRequest{2, 9}.Encode())
 		m.pinNode(protocol.ServiceClosed, (&protocol.CloseReply{At: 7, Barriers: []protocol.ReadBarrier{{Shard: 2, Generation: 1, Index: 3}}}).Encode())
+		m.c.OnLeaseholderCall(func(_ context.Context, request []byte, _ func() ([]byte, error)) ([]byte, error) {
+			return request[1:], nil
+		})
+		m.pin(errOf(m.c.CallLeaseholder(m.ctx, "a", []byte("call"))), protocol.ServiceLeaseholderCall)
 		require.Empty(t, m.unpinned, "each service needs a step")
 
 		text, err := os.ReadFile("testdata/messages.txt")

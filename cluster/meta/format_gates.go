@@ -68,6 +68,7 @@ const (
 	FormatLogicalSizes      = 6 // a shard's replicated state has the bytes of its rows
 	FormatAccounts          = 6 // the response to a call says where its handler has spent the time, and nodes report their resources
 
-	FormatKeySides    = 7 // DISABLE TRIGGER ALL turns off single foreign keys of a table
-	FormatDefaultRole = 7 // a role or a database has a default for the setting role; older nodes would keep the stronger role
+	FormatKeySides         = 7 // DISABLE TRIGGER ALL turns off single foreign keys of a table
+	FormatDefaultRole      = 7 // a role or a database has a default for the setting role; older nodes would keep the stronger role
+	FormatOrderedSequences = 7 // the leaseholder of a sequence hands out its numbers; before, each call is a transaction
 )

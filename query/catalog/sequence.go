@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -29,8 +30,7 @@ type Sequence struct {
 	// Type is smallint, integer or bigint.
 	Type                       value.Kind
 	Start, Increment, Min, Max int64
-	// Cache is 1 if numbers must ascend in the order of the calls on all nodes. Otherwise nodes take blocks of numbers, of a
-	// size that they choose.
+	// Cache is 0 if the definition has no CACHE. Above 1 it lets each node take blocks of numbers, of a size that it chooses.
 	Cache int64 `json:",omitempty"`
 	// Cycle says that the sequence wraps around after its last number.
 	Cycle   bool    `json:",omitempty"`
@@ -39,6 +39,9 @@ type Sequence struct {
 
 	lockKey string
 }
+
+// IsOrdered reports whether numbers must follow the order of the calls on all nodes.
+func (q *Sequence) IsOrdered() bool { return q.Cache <= 1 }
 
 // LockKey is like Table.LockKey.
 func (q *Sequence) LockKey() string { return q.lockKey }
@@ -210,10 +213,10 @@ var ErrSequenceDropped = errors.New("catalog: the sequence has been dropped")
 
 // SetSequence changes the state of a sequence.
 func (r *Root) SetSequence(tx *txn.Tx, q *Sequence, state SequenceState) error {
-	b := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(state.Last)), state.Resets)
-	called := byte(0)
-	if state.Called {
-		called = 1
-	}
-	return tx.Put(r.SequenceKey(q), append(b, called))
+	return tx.Put(r.SequenceKey(q), state.Append(nil))
+}
+
+// Append appends the stored form of the state.
+func (s SequenceState) Append(b []byte) []byte {
+	return codec.AppendBool(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, uint64(s.Last)), s.Resets), s.Called)
 }

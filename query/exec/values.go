@@ -12,6 +12,7 @@ import (
 type valuesCell struct {
 	constant *value.Value
 	expr     expr
+	isSerial bool // see plan.Values.SerialRows
 }
 
 // values compiles VALUES.
@@ -51,6 +52,7 @@ func (c *compiler) values(v *plan.Values, need needs) (operator, layout, error) 
 	if c.singleRows != nil && plan.OwnCalls(v) != 0 {
 		size = 1
 	}
+	hasSerials := size > 1 && markSerials(v, columns, rows)
 	return func(r *run) cursor {
 		left, out := rows, batch.Batch{Columns: newVectors(&l)}
 		return func() (*batch.Batch, error) {
@@ -63,10 +65,18 @@ func (c *compiler) values(v *plan.Values, need needs) (operator, layout, error) 
 			for j, v := range out.Columns {
 				v.Reset(l.kinds[j], len(some))
 			}
+			for j := 0; hasSerials && j < len(out.Columns); j++ {
+				if err := drawSerials(r, some, j, out.Columns[j]); err != nil {
+					return nil, err
+				}
+			}
 			for i, row := range some {
 				for j := range row {
 					if v := row[j].constant; v != nil {
 						out.Columns[j].Set(i, *v)
+						continue
+					}
+					if row[j].isSerial {
 						continue
 					}
 					x, err := row[j].expr.eval(r, &oneRow, batch.All(1))
@@ -79,6 +89,41 @@ func (c *compiler) values(v *plan.Values, need needs) (operator, layout, error) 
 			return &out, nil
 		}
 	}, l, nil
+}
+
+// markSerials sets isSerial in the cells of some columns of a list, and reports whether it has.
+func markSerials(v *plan.Values, columns []int, rows [][]valuesCell) bool {
+	serial := v.SerialRows()
+	if serial == nil {
+		return false
+	}
+	for j, column := range columns {
+		for _, i := range serial[column] {
+			rows[i][j].isSerial = true
+		}
+	}
+	return true
+}
+
+// drawSerials computes the serial cells of a column by one call, which can be a round trip.
+func drawSerials(r *run, rows [][]valuesCell, column int, out *batch.Vector) error {
+	var serial []int32
+	for i, row := range rows {
+		if row[column].isSerial {
+			serial = append(serial, int32(i))
+		}
+	}
+	if serial == nil {
+		return nil
+	}
+	numbers, err := rows[serial[0]][column].expr.eval(r, &batch.Batch{Rows: len(rows)}, serial)
+	if err != nil {
+		return err
+	}
+	for _, i := range serial {
+		out.Set(int(i), numbers.Value(int(i)))
+	}
+	return nil
 }
 
 func isConstantOf(e *plan.Expr, k value.Kind) bool {

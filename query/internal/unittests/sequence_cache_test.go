@@ -32,7 +32,7 @@ func startCaches(t *testing.T, count int, revokes bool) (nodes []testnodes.Node,
 			}
 			return 0
 		})
-		cache.ServeLoans()
+		cache.Serve()
 		caches = append(caches, cache)
 	}
 	return nodes, caches
@@ -62,12 +62,19 @@ func holdBlock(t *testing.T, c *sequence.Cache, q *catalog.Sequence) {
 	next(t, c, q, 1)
 }
 
-var ascending = catalog.Sequence{Start: 1, Increment: 1, Min: 1, Max: math.MaxInt64}
+// ascending lets each node have a block.
+var ascending = catalog.Sequence{Start: 1, Increment: 1, Min: 1, Max: math.MaxInt64, Cache: 2}
 
 func TestBlocksEndAtBoundsWithoutOverflow(t *testing.T) {
+	for _, count := range []int{1, 2} {
+		t.Run(fmt.Sprint("nodes=", count), func(t *testing.T) { testBounds(t, count) })
+	}
+}
+
+func testBounds(t *testing.T, count int) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const low, high = math.MinInt64, math.MaxInt64
-		nodes, caches := startCaches(t, 1, true)
+		nodes, caches := startCaches(t, count, true)
 		for _, c := range []struct {
 			increment, min, max int64
 			numbers             []int64 // from the start to the end
@@ -122,6 +129,41 @@ func TestConcurrentNodesNeverShareNumber(t *testing.T) {
 			require.IsIncreasing(t, list)
 		}
 		require.IsIncreasing(t, slices.Sorted(slices.Values(slices.Concat(lists...))))
+	})
+}
+
+// The leaseholder serves all nodes from one reservation, and concurrent calls of a node share requests.
+func TestOrderedCallsWriteNothing(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		nodes, caches := startCaches(t, 3, true)
+		ordered := ascending
+		ordered.Cache = 0
+		q := create(t, nodes[0], ordered)
+		stored := func() (state catalog.SequenceState) {
+			nodes[0].Commit(t, func(tx *txn.Tx) (err error) {
+				state, err = catalog.First.SequenceState(t.Context(), tx, q, false)
+				return err
+			})
+			return state
+		}
+		next(t, caches[0], q, 1)
+		before := stored()
+		for i := range int64(9) {
+			require.Equal(t, []int64{i + 2}, next(t, caches[i%3], q, 1))
+		}
+		lists := make([][]int64, 9)
+		var calls errgroup.Group
+		for i := range lists {
+			calls.Go(func() (err error) {
+				lists[i], err = caches[1+i%2].Next(t.Context(), nil, catalog.First, q, 2)
+				return err
+			})
+		}
+		require.NoError(t, calls.Wait())
+		for i, n := range slices.Sorted(slices.Values(slices.Concat(lists...))) {
+			require.EqualValues(t, i+11, n)
+		}
+		require.Equal(t, before, stored())
 	})
 }
 

@@ -10,6 +10,10 @@ import (
 // ServiceCall runs the functions of txn.Client.OnCall. Nodes know it from meta.FormatLockModes on.
 const ServiceCall = "txn.call"
 
+// ServiceLeaseholderCall runs the function of txn.Client.OnLeaseholderCall, whose bytes are the request and the reply. Nodes know it from
+// meta.FormatOrderedSequences on.
+const ServiceLeaseholderCall = "txn.call.leaseholder"
+
 // maxCallBytes bounds an answer to a call.
 const maxCallBytes = 64 << 20
 

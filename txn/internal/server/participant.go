@@ -60,6 +60,8 @@ type Participant struct {
 	closed     closedSpans
 	used       usedLeaseholders
 
+	leaseholderFunc atomicptr.Pointer[LeaseholderFunc]
+
 	attachments receivedAttachments
 
 	engine     atomicptr.Pointer[mvcc.Engine] // nil until the node opens it
@@ -144,6 +146,7 @@ func (p *Participant) Join(o *cluster.Options) {
 		protocol.ServiceCancelForward:      p.serveCancelForward,
 		protocol.ServiceReceipt:            p.serveReceipt,
 		protocol.ServiceFenceTicket:        p.serveFenceTicket,
+		protocol.ServiceLeaseholderCall:    p.serveLeaseholderCall,
 	} {
 		o.Services[name] = p.withLeaseholder(h)
 	}

@@ -171,7 +171,7 @@ func (options sequenceOptionSet) applyStart(c *SequenceChange, isNew bool) error
 	return options.readNumber("restart", &next)
 }
 
-// applyCache applies CACHE. Only CACHE 1 has an effect: otherwise nodes choose the size of their blocks.
+// applyCache applies CACHE. Above 1 its value has no further effect: nodes choose the size of their blocks.
 func (options sequenceOptionSet) applyCache(c *SequenceChange) error {
 	if options["cache"] == nil {
 		return nil

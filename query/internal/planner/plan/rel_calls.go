@@ -122,6 +122,60 @@ func showsSequenceOrder(r Rel, limited bool, sequences *[]*Expr) (shows bool) {
 	return shows || slices.ContainsFunc(r.Inputs(), func(in Rel) bool { return showsSequenceOrder(in, limited || isLimit, sequences) })
 }
 
+// NextvalIn returns the call of nextval that an expression is, apart from casts. It returns nil for other expressions, and for nil.
+func NextvalIn(e *Expr) *Expr {
+	for e != nil && (e.Op == Cast || e.Op == Assign) {
+		e = e.Args[0]
+	}
+	if e == nil || e.Op != Call || !e.Func.Session || e.Func.Name != function.Nextval || IsVolatile(e.Args[0]) {
+		return nil
+	}
+	return e
+}
+
+// SerialRows returns for each column the rows of a list in which it is the next number of a sequence. It returns nil unless the numbers of a
+// column can be drawn at once: each has one sequence of its own, and the list has no other calls.
+func (v *Values) SerialRows() (serial [][]int32) {
+	hasSerial := func(row []*Expr) bool {
+		return slices.ContainsFunc(row, func(e *Expr) bool { return NextvalIn(e) != nil })
+	}
+	if len(v.Rows) < 2 || !slices.ContainsFunc(v.Rows, hasSerial) || OwnCalls(v) != CallsSession|CallsNextval {
+		return nil
+	}
+	serial = make([][]int32, len(v.Columns))
+	var sequences []*Expr
+	for column := range v.Columns {
+		for i, row := range v.Rows {
+			e := row[column]
+			switch call := NextvalIn(e); {
+			case CallsOf(e) == 0:
+				continue
+			case call == nil:
+				return nil
+			case serial[column] == nil:
+				if slices.ContainsFunc(sequences, call.Args[0].Same) {
+					return nil
+				}
+				sequences = append(sequences, call.Args[0])
+			case !e.Same(v.Rows[serial[column][0]][column]):
+				return nil
+			}
+			serial[column] = append(serial[column], int32(i))
+		}
+	}
+	return serial
+}
+
+// DrawsForManyRows reports whether batches would draw the numbers of several rows by one call.
+func DrawsForManyRows(r Rel) bool {
+	source := r
+	for p, ok := source.(*Project); ok; p, ok = source.(*Project) {
+		source = p.Input
+	}
+	v, isList := source.(*Values)
+	return (!isList || len(v.Rows) > 1) && CallsBelow(r)&CallsNextval != 0 && !RunsRowByRow(r)
+}
+
 // ReadAhead returns the operator of a plan whose rows should all be read before the first call of a volatile user-defined function,
 // nil if there is none. It also reports whether the plan still reads rows after that call. Only then the transaction must be able to
 // hide later writes from it, which bounds their size.

@@ -52,10 +52,10 @@ func (c *Cache) Keep(ctx context.Context) {
 
 // renewIfDue starts the renewal of a locked block. If Keep is not ready, a later call does.
 func (c *Cache) renewIfDue(root *catalog.Root, q *catalog.Sequence, b *block) {
-	if b.size < minAheadBlock || b.renewed != nil || q.Cache == 1 || c.runner.IsSingleNode() {
+	if b.size < minAheadBlock || b.renewed != nil || c.runner.IsSingleNode() {
 		return
 	}
-	r := renewal{root: root, q: q, resets: b.resets}
+	r := renewal{root: root, q: q, resets: b.stored.Resets}
 	switch age := time.Since(b.taken); {
 	case b.ahead.left > 0 || b.left > b.size/2 || age > steadyBlock:
 		if b.left+b.ahead.left == 0 || time.Since(b.lease.began) < blockLease/2 {
@@ -86,7 +86,9 @@ func (c *Cache) renew(ctx context.Context, r renewal) (result renewalResult) {
 		// After ALTER SEQUENCE or setval, the next number is promised to a caller, and r.q may be outdated.
 		result = renewalResult{lease: lease{began, tx.At()}, isReset: state.Resets != r.resets}
 		if err == nil && !result.isReset && r.numbers > 0 {
-			result.ahead, err = reserveAfter(tx, r.root, r.q, state, r.numbers)
+			var ahead reservation
+			ahead, err = reserveAfter(tx, r.root, r.q, state, r.numbers)
+			result.ahead = ahead.numberRange
 		}
 		return err
 	})

@@ -18,7 +18,8 @@ import (
 // Nodes reserve the numbers of a sequence in blocks: a transaction on the sequence's key reserves a block, and
 // the sessions of the node then get its numbers without one. The first block has one number, and each
 // one that is soon used up doubles the next, so that a sequence that is rarely used has no gaps, and a
-// busy one costs next to nothing. On one node numbers ascend in the order of the calls.
+// busy one costs next to nothing. On one node numbers ascend in the order of the calls. In a cluster this file serves the
+// sequences with CACHE above 1, and ordered.go the others.
 //
 // setval and ALTER SEQUENCE take effect on all nodes when they return. They make all nodes give up their
 // blocks. If a node does not answer, they wait until its block has expired: a node uses a block only for
@@ -39,11 +40,14 @@ type block struct {
 	// not a mutex, whose waiters could not be canceled.
 	locked chan struct{}
 	numberRange
-	size        int64 // the size of the last block
-	resets      uint64
-	lease       lease
-	taken       time.Time
-	incarnation uint64 // the incarnation of the sequence
+	size   int64                 // the size of the last block
+	stored catalog.SequenceState // as its reservation has written it
+	rules  rules                 // by which it was reserved
+	lease  lease
+	taken  time.Time
+	// checkedIn is the meta.State.Changed in which a single node has last compared the block with the state.
+	checkedIn uint64
+	calls     callQueue // needs no lock of the block
 	// ahead has the numbers that follow: see Keep. renewed gets the result of the running renewal, and is nil if there is none.
 	ahead   numberRange
 	renewed chan renewalResult
@@ -51,6 +55,8 @@ type block struct {
 	epoch uint64
 	// announced is the timestamp of the last announcement of a reset. It needs no lock.
 	announced atomic.Uint64
+	// isShared is true if the node has reserved the numbers as the leaseholder, which compares them with the state for each request.
+	isShared bool
 	// removed is true if the Cache has evicted the block.
 	removed bool
 }
@@ -97,6 +103,13 @@ func (r *numberRange) take(list []int64, n int, increment int64) []int64 {
 		}
 	}
 	return list
+}
+
+// skip removes n numbers, which r must have.
+func (r *numberRange) skip(n, increment int64) {
+	r.last = r.next + (n-1)*increment
+	r.next = r.last + increment // overflows only if none are left
+	r.left -= n
 }
 
 // extend appends n numbers from first on. If they do not follow those of r, they replace them.
@@ -156,7 +169,7 @@ func (c *Cache) blockFor(key string) *block {
 	if len(c.blocks) >= max(c.limit, fewBlocks) {
 		c.removeUnused()
 	}
-	c.blocks[key] = &block{locked: make(chan struct{}, 1)}
+	c.blocks[key] = &block{locked: make(chan struct{}, 1), calls: callQueue{requests: make(chan struct{}, maxRequests)}}
 	return c.blocks[key]
 }
 
@@ -182,11 +195,13 @@ func (c *Cache) DropBlock(key string, at hlc.Timestamp) {
 	k, _ := c.lock(context.Background(), key) // this context never ends
 	defer k.unlock()
 	k.announced.Store(max(k.announced.Load(), uint64(at)))
-	k.revoke()
+	if !k.isShared || c.runner.IsSingleNode() { // a leaseholder's block may follow the reset already
+		k.revoke()
+	}
 }
 
 // Next consumes the next n numbers of a sequence. It takes them from the node's block, which it refills in a
-// transaction of its own. If tx, which may be nil, has written the sequence, it reserves them there instead.
+// transaction of its own, or from the leaseholder's. If tx, which may be nil, has written the sequence, it reserves them there instead.
 func (c *Cache) Next(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *catalog.Sequence, n int) ([]int64, error) {
 	key := root.SequenceKey(q)
 	if hasWritten(tx, key) { // the transaction has created or reset it
@@ -200,6 +215,10 @@ func (c *Cache) Next(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *cat
 		}
 		return list, nil
 	}
+	if c.IsOrderedAcrossNodes(q) {
+		d, err := c.drawOrdered(ctx, key, root, q, n)
+		return d.numbers, err
+	}
 	b, err := c.lock(ctx, key)
 	if err != nil {
 		return nil, err
@@ -210,9 +229,9 @@ func (c *Cache) Next(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *cat
 
 // takeNumbers consumes the needed numbers of a locked block, and up to extra more of those that the node has reserved already.
 func (c *Cache) takeNumbers(ctx context.Context, root *catalog.Root, q *catalog.Sequence, b *block, needed, extra int) (list []int64, err error) {
-	if b.incarnation != q.Incarnation {
+	if b.rules != rulesOf(q) {
 		b.revoke()
-		b.incarnation = q.Incarnation
+		b.rules = rulesOf(q)
 	}
 	for b.pollRenewal(); len(list) < needed+extra; {
 		if b.left+b.ahead.left == 0 && len(list) < needed { // the numbers of a refill would follow those of the renewal, which would be lost
@@ -240,62 +259,70 @@ func (c *Cache) takeNumbers(ctx context.Context, root *catalog.Root, q *catalog.
 }
 
 // isBlockValid reports whether the node may still give out the numbers of a block. After blockLease it reads the sequence,
-// and extends the lease unless the sequence was reset. On a single node a block is always valid. With several nodes and
-// CACHE 1 it never is.
+// and extends the lease unless the sequence was reset. A single node makes all resets itself. It reads the sequence only after a change of
+// the cluster, which may have had other nodes meanwhile.
 func (c *Cache) isBlockValid(ctx context.Context, root *catalog.Root, q *catalog.Sequence, b *block) bool {
-	if c.runner.IsSingleNode() { // resets are made by this process
-		return true
-	}
-	if q.Cache == 1 { // another node may have given out later numbers
-		return false
-	}
-	began := time.Now()
-	if began.Sub(b.lease.began) < blockLease {
+	view, _ := c.runner.Node.View()
+	isSingle := c.runner.IsSingleNode()
+	if (isSingle && b.checkedIn == view.Changed) || (!isSingle && !b.isShared && time.Since(b.lease.began) < blockLease) {
 		return true
 	}
 	var state catalog.SequenceState
+	read := lease{began: time.Now()}
 	err := c.runner.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) (err error) {
 		state, err = root.SequenceState(ctx, tx, q, false)
-		b.lease = lease{began, tx.At()}
+		read.at = tx.At()
 		return err
 	})
-	return err == nil && state.Resets == b.resets
+	b.lease, b.checkedIn, b.isShared = read, view.Changed, false
+	return err == nil && state.Resets == b.stored.Resets && (state == b.stored || !q.IsOrdered())
+}
+
+// nextSize returns the size of the block that follows: larger if the sequence is busy.
+func (k *block) nextSize(needed int64) int64 {
+	if time.Since(k.taken) < busyBlock {
+		return min(2*max(k.size, needed), maxBlock)
+	}
+	return 1
 }
 
 // refillBlock reserves new numbers for a block: as many as are needed, more for a busy sequence, and fewer at its end.
 func (c *Cache) refillBlock(ctx context.Context, root *catalog.Root, q *catalog.Sequence, b *block, needed int64) error {
-	size := int64(1)
-	if time.Since(b.taken) < busyBlock {
-		size = min(2*max(b.size, needed), maxBlock)
+	view, _ := c.runner.Node.View()
+	size, began := b.nextSize(needed), time.Now()
+	r, err := c.reserve(ctx, root, q, max(size, needed))
+	if err != nil {
+		return err
 	}
-	if q.Cache == 1 && !c.runner.IsSingleNode() {
-		size = 1
+	if r.state.Resets != b.stored.Resets { // the node may have missed the announcement
+		b.epoch++
 	}
-	read, resets := lease{began: time.Now()}, uint64(0)
-	err := c.runner.Run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) (err error) {
-		if b.numberRange, err = reserveNumbers(ctx, tx, root, q, max(size, needed)); err != nil {
-			return err
-		}
-		state, err := root.SequenceState(ctx, tx, q, false)
-		resets, read.at = state.Resets, tx.At()
+	b.numberRange, b.size, b.stored, b.taken = r.numberRange, size, r.state, time.Now()
+	b.lease, b.checkedIn, b.isShared = lease{began, r.at}, view.Changed, false
+	return nil
+}
+
+// A reservation has the numbers that a transaction has reserved.
+type reservation struct {
+	numberRange
+	state catalog.SequenceState // after them
+	at    hlc.Timestamp         // of the transaction's reads
+}
+
+// reserve is reserveNumbers in a transaction of its own.
+func (c *Cache) reserve(ctx context.Context, root *catalog.Root, q *catalog.Sequence, n int64) (r reservation, err error) {
+	err = c.runner.Run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) (err error) {
+		r, err = reserveNumbers(ctx, tx, root, q, n)
 		return err
 	})
 	if errors.Is(err, catalog.ErrSequenceDropped) {
 		err = sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", q.Name)
 	}
-	if err != nil {
-		b.left = 0
-		return runner.ErrOfPreparation(ctx, err)
-	}
-	if resets != b.resets { // the node may have missed the announcement
-		b.epoch++
-	}
-	b.size, b.resets, b.lease, b.taken = size, resets, read, time.Now()
-	return nil
+	return r, runner.ErrOfPreparation(ctx, err)
 }
 
 // reserveNumbers reserves the next numbers of a sequence, up to n, and at least one.
-func reserveNumbers(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *catalog.Sequence, n int64) (r numberRange, err error) {
+func reserveNumbers(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *catalog.Sequence, n int64) (r reservation, err error) {
 	state, err := root.SequenceState(ctx, tx, q, true)
 	if err != nil {
 		return r, err
@@ -304,7 +331,7 @@ func reserveNumbers(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *cata
 }
 
 // reserveAfter is reserveNumbers for a state that tx has locked.
-func reserveAfter(tx *txn.Tx, root *catalog.Root, q *catalog.Sequence, state catalog.SequenceState, n int64) (r numberRange, err error) {
+func reserveAfter(tx *txn.Tx, root *catalog.Root, q *catalog.Sequence, state catalog.SequenceState, n int64) (r reservation, err error) {
 	r.next = state.Last
 	if state.Called {
 		if numbersAfter(q, state.Last) == 0 {
@@ -323,6 +350,7 @@ func reserveAfter(tx *txn.Tx, root *catalog.Root, q *catalog.Sequence, state cat
 		r.left = int64(after) + 1
 	}
 	state.Last, state.Called = r.next+(r.left-1)*q.Increment, true
+	r.state, r.at = state, tx.At()
 	return r, root.SetSequence(tx, q, state)
 }
 
@@ -404,7 +432,7 @@ func (c *Cache) RevokeBlocks(ctx context.Context, keys ...string) error {
 }
 
 // Last returns the last number that a sequence has given out, or its first one and false if it was never called.
-// With several nodes it is the end of the last reserved block.
+// With several nodes and CACHE above 1 it is the end of the last reserved block.
 func (c *Cache) Last(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *catalog.Sequence) (last int64, called bool, err error) {
 	var state catalog.SequenceState
 	read := func(tx *txn.Tx) (err error) {
@@ -413,6 +441,12 @@ func (c *Cache) Last(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *cat
 	}
 	key := root.SequenceKey(q)
 	own := hasWritten(tx, key)
+	if !own && c.IsOrderedAcrossNodes(q) {
+		a, err := c.askLeaseholder(ctx, &c.blockFor(key).calls, key, request{action: actionLast, database: root.ID(), rules: rulesOf(q)})
+		if err != nil || a.count > 0 {
+			return a.first, true, err
+		}
+	}
 	if own {
 		err = read(tx)
 	} else {
@@ -427,29 +461,44 @@ func (c *Cache) Last(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *cat
 			return 0, false, err
 		}
 		defer b.unlock()
-		if b.left > 0 {
+		if b.left > 0 && b.stored == state {
 			return b.last, true, nil
 		}
 	}
 	return state.Last, true, nil
 }
 
-// ReturnUnused empties this node's block. It gives the unused numbers back to the sequence, unless that was reset or other
-// nodes have reserved some since.
+// ReturnUnused empties the block from which this node gets its numbers. It gives the unused ones back to the sequence, unless that was
+// reset or other nodes have reserved some since.
 func (c *Cache) ReturnUnused(ctx context.Context, root *catalog.Root, q *catalog.Sequence) error {
+	if !c.IsOrderedAcrossNodes(q) {
+		return c.releaseOwn(ctx, root, q)
+	}
+	key := root.SequenceKey(q)
+	_, err := c.askLeaseholder(ctx, &c.blockFor(key).calls, key, request{action: actionRelease, database: root.ID(), rules: rulesOf(q)})
+	return err
+}
+
+// releaseOwn is ReturnUnused for this node's own block.
+func (c *Cache) releaseOwn(ctx context.Context, root *catalog.Root, q *catalog.Sequence) error {
 	b, err := c.lock(ctx, root.SequenceKey(q))
 	if err != nil {
 		return err
 	}
 	defer b.unlock()
+	return c.release(ctx, root, q, b)
+}
+
+// release is ReturnUnused for a locked block.
+func (c *Cache) release(ctx context.Context, root *catalog.Root, q *catalog.Sequence, b *block) error {
 	if err := b.awaitRenewal(ctx); err != nil {
 		return err
 	}
 	unused := b.numberRange
-	if unused.extend(b.ahead.next, b.ahead.left, q.Increment); unused.left == 0 {
+	if unused.extend(b.ahead.next, b.ahead.left, q.Increment); unused.left == 0 || b.rules != rulesOf(q) {
 		return nil
 	}
-	err = c.unreserve(ctx, root, q, unused, b.resets)
+	err := c.unreserve(ctx, root, q, unused, b.stored.Resets)
 	b.revoke()
 	return runner.ErrOfPreparation(ctx, err)
 }

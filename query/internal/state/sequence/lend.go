@@ -16,7 +16,7 @@ import (
 
 // A session's numbers come from the blocks of its own node, also when its work runs at another one. Otherwise they would have gaps, and
 // go back. So a node takes numbers out of a block before it knows whether they are needed, records them in a Loan, and takes the unused
-// ones back.
+// ones back. An ordered sequence has no such block: its loan has only the numbers that the work has drawn before it left.
 
 const (
 	// MaxSpare bounds the numbers that a node lends before they are needed.
@@ -96,7 +96,7 @@ type sequenceLoan struct {
 	lent numberRange
 	// minUsed is how many numbers the work has used by its next request at least. A request with fewer is a duplicate.
 	minUsed int
-	// uncached is the sequence if it has CACHE 1, and then root is its database and resets its SequenceState.Resets.
+	// uncached is the sequence if its numbers come from no block of this node, and then root is its database and resets its SequenceState.Resets.
 	uncached *catalog.Sequence
 	root     *catalog.Root
 	resets   uint64
@@ -111,19 +111,47 @@ func (l *Loan) accountOf(oid int64) *sequenceLoan {
 	return &l.accounts[i]
 }
 
-// record adds numbers that were just taken from a locked block.
-func (a *sequenceLoan) record(b *block, root *catalog.Root, q *catalog.Sequence, list []int64, taken time.Time) {
-	if a.block != b || a.epoch != b.epoch { // the earlier ones are revoked
-		a.block, a.epoch, a.increment, a.lent, a.spare.Numbers = b, b.epoch, q.Increment, numberRange{}, nil
+// A portion has the numbers that were taken for a loan at one time.
+type portion struct {
+	drawn
+	block *block // nil if they come from the leaseholder
+	epoch uint64 // of the block, or else the resets
+	lease lease
+	taken time.Time
+}
+
+// takePortion consumes the needed numbers like Next, and up to extra more of those that the node has reserved already.
+func (c *Cache) takePortion(ctx context.Context, root *catalog.Root, q *catalog.Sequence, needed, extra int) (p portion, err error) {
+	key := root.SequenceKey(q)
+	if c.IsOrderedAcrossNodes(q) {
+		p.taken = time.Now()
+		p.drawn, err = c.drawOrdered(ctx, key, root, q, needed)
+		p.epoch, p.lease = p.resets, lease{time.Now(), hlc.At(time.Now())}
+		return p, err
+	}
+	if p.block, err = c.lock(ctx, key); err != nil {
+		return p, err
+	}
+	defer p.block.unlock()
+	p.taken = time.Now()
+	p.numbers, err = c.takeNumbers(ctx, root, q, p.block, needed, extra)
+	p.epoch, p.lease = p.block.epoch, p.block.lease
+	return p, err
+}
+
+// record adds numbers that were just taken.
+func (a *sequenceLoan) record(root *catalog.Root, q *catalog.Sequence, p *portion) {
+	if a.increment == 0 || a.block != p.block || a.epoch != p.epoch { // the earlier ones are revoked
+		a.block, a.epoch, a.increment, a.lent, a.spare.Numbers = p.block, p.epoch, q.Increment, numberRange{}, nil
 	}
 	if len(a.spare.Numbers) == 0 {
-		a.spare.Taken = hlc.At(taken)
+		a.spare.Taken = hlc.At(p.taken)
 	}
-	a.spare.Numbers, a.spare.Expires, a.spare.Read = append(a.spare.Numbers, list...), hlc.At(b.lease.began.Add(blockLease)), b.lease.at
-	if q.Cache == 1 {
-		a.uncached, a.root, a.resets = q, root, b.resets
+	a.spare.Numbers, a.spare.Expires, a.spare.Read = append(a.spare.Numbers, p.numbers...), hlc.At(p.lease.began.Add(blockLease)), p.lease.at
+	if p.block == nil {
+		a.uncached, a.root, a.resets = q, root, p.resets
 	}
-	for _, n := range list {
+	for _, n := range p.numbers {
 		a.lent.extend(n, 1, a.increment)
 	}
 }
@@ -131,7 +159,7 @@ func (a *sequenceLoan) record(b *block, root *catalog.Root, q *catalog.Sequence,
 // returnUnused gives the numbers after the last used one back to their block, unless that has given out later ones.
 func (a *sequenceLoan) returnUnused(used Draw) {
 	unused := a.lent
-	if unused.left == 0 || a.uncached != nil { // with CACHE 1 a block keeps no numbers
+	if unused.left == 0 || a.uncached != nil {
 		return
 	}
 	a.lent.left = 0
@@ -158,19 +186,13 @@ func (a *sequenceLoan) returnUnused(used Draw) {
 // Lend consumes the needed numbers of the sequence with an OID like Next, and up to extra more of those that the node has reserved already.
 // It adds them to a loan that is not open yet.
 func (c *Cache) Lend(ctx context.Context, l *Loan, root *catalog.Root, oid int64, q *catalog.Sequence, needed, extra int) ([]int64, error) {
-	b, err := c.lock(ctx, root.SequenceKey(q))
-	if err != nil {
-		return nil, err
-	}
-	defer b.unlock()
-	taken := time.Now()
-	list, err := c.takeNumbers(ctx, root, q, b, needed, extra)
-	if len(list) > 0 {
+	p, err := c.takePortion(ctx, root, q, needed, extra)
+	if len(p.numbers) > 0 {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.accountOf(oid).record(b, root, q, list, taken)
+		l.accountOf(oid).record(root, q, &p)
 	}
-	return list, err
+	return p.numbers, err
 }
 
 // Open lets other nodes Borrow for a loan until Close. expected are the numbers that the work will probably use. It returns the ID of the
@@ -188,7 +210,8 @@ func (c *Cache) Open(l *Loan, expected []Draw) (id uint64, list []Spare) {
 	return l.id, list
 }
 
-// Cancel ends the loan of work that has had no effect, and takes back all its numbers. Those of CACHE 1 return to the sequence itself.
+// Cancel ends the loan of work that has had no effect, and takes back all its numbers. Ordered ones return to the sequence itself,
+// after the rest of the leaseholder's block.
 func (c *Cache) Cancel(ctx context.Context, l *Loan) {
 	l.mu.Lock()
 	accounts := slices.Clone(l.accounts)
@@ -197,7 +220,7 @@ func (c *Cache) Cancel(ctx context.Context, l *Loan) {
 	ctx, cancel := context.WithTimeout(ctx, cancelPatience)
 	defer cancel()
 	for _, a := range accounts {
-		if a.uncached != nil && a.lent.left > 0 {
+		if a.uncached != nil && a.lent.left > 0 && c.ReturnUnused(ctx, a.root, a.uncached) == nil {
 			_ = c.unreserve(ctx, a.root, a.uncached, a.lent, a.resets) // otherwise they are a gap
 		}
 	}
@@ -253,9 +276,12 @@ func (c *Cache) Borrow(ctx context.Context, from txn.NodeID, loan uint64, root *
 	return Spare{}, fmt.Errorf("sequence: node %d has lent no numbers of %q", from, q.Name)
 }
 
-// ServeLoans makes the node answer Borrow. It refuses by an answer without numbers: after an error the borrower would ask again.
-func (c *Cache) ServeLoans() {
+// Serve makes the node answer the requests of other nodes. It refuses Borrow by an answer without numbers: after an error the borrower
+// would ask again.
+func (c *Cache) Serve() {
 	lendingTopic.Handle(c.runner, func(ctx context.Context, r loanRequest) (Spare, error) { return c.serveLoan(ctx, &r), nil })
+	releaseTopic.Handle(c.runner, c.serveRelease)
+	c.runner.Client.OnLeaseholderCall(c.serveRequest)
 }
 
 func (c *Cache) serveLoan(ctx context.Context, r *loanRequest) Spare {
@@ -270,20 +296,14 @@ func (c *Cache) serveLoan(ctx context.Context, r *loanRequest) Spare {
 		return Spare{}
 	}
 	root := catalog.RootOf(r.Database)
-	b, err := c.lock(ctx, root.SequenceKey(r.Sequence))
-	if err != nil {
-		return Spare{}
-	}
-	defer b.unlock()
-	taken := time.Now()
-	list, err := c.takeNumbers(ctx, root, r.Sequence, b, r.Needed, extra)
+	p, err := c.takePortion(ctx, root, r.Sequence, r.Needed, extra)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err != nil || l.id != r.Loan { // the Loan may belong to the session's next work by now
 		return Spare{}
 	}
 	a := l.accountOf(r.Used.Sequence)
-	a.record(b, root, r.Sequence, list, taken)
+	a.record(root, r.Sequence, &p)
 	return a.spare
 }
 
@@ -307,10 +327,13 @@ func (l *Loan) admit(r *loanRequest) (extra int, ok bool) {
 	return min(spareFactor*used, MaxSpare), true
 }
 
-// Guess returns n numbers that Next would probably return after skip others. It consumes none, and never waits.
-func (c *Cache) Guess(root *catalog.Root, q *catalog.Sequence, skip, n int) []int64 {
+// Guess returns n numbers that Next would probably return after skip others. It consumes none, and never waits. Without a block it
+// continues after the session's number in a History.
+func (c *Cache) Guess(root *catalog.Root, oid int64, q *catalog.Sequence, h *History, skip, n int) []int64 {
 	r := numberRange{next: q.Start, left: int64(n)}
-	if b := c.blockFor(root.SequenceKey(q)); b.tryLock() {
+	if last, found := h.Current(oid); found && q.IsOrdered() {
+		r.next, skip = last+q.Increment, 0 // it has the guesses too
+	} else if b := c.blockFor(root.SequenceKey(q)); b.tryLock() {
 		if b.left > 0 {
 			r.next = b.next
 		} else if b.size > 0 {

@@ -64,10 +64,8 @@ func (ch *Change) part(sql string, n *pgquery.Node) *Change {
 // notices, and returns the command tag and the number of rows with which it has filled a new table.
 func (ch *Change) Run(ctx context.Context) (tag string, filled int, err error) {
 	tag, ch.inBlock = Command(ch.node), ch.Host.Tx() != nil
-	if s := ch.node.GetAlterSeqStmt(); s != nil {
-		if err := ch.returnUnusedNumbers(ctx, s.Sequence); err != nil {
-			return "", 0, err
-		}
+	if err := ch.returnUnusedNumbers(ctx); err != nil {
+		return "", 0, err
 	}
 	if err = ch.requireClauseFormat(ch.node); err == nil {
 		filled, err = ch.dispatch(ctx, tag)

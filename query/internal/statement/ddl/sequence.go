@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -13,8 +14,10 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
+	"github.com/phantomdb/phantomdb/query/internal/state/tablelock"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
 // requireSequenceFormat refuses sequences while nodes of an older release are in the cluster: these would not find the
@@ -140,19 +143,36 @@ func (ch *Change) alterSequenceIn(ctx context.Context, tx *txn.Tx, schema *catal
 	return setOwningColumn(tx, schema, schema.Sequence(old.QualifiedName()), c.OwnerTable, c.OwnerColumn)
 }
 
-// returnUnusedNumbers gives the unused numbers of this node's block back to a sequence that the statement is about to
-// alter.
-func (ch *Change) returnUnusedNumbers(ctx context.Context, name *pgquery.RangeVar) error {
-	root, schema := ch.DB.Root(), ch.Host.LatestSchema()
-	q := schema.Sequence(syntax.RelationName(schema, name))
-	if q == nil {
+// returnUnusedNumbers gives the unused numbers of their blocks back to the sequences that the statement is about to alter.
+func (ch *Change) returnUnusedNumbers(ctx context.Context) error {
+	root, tx := ch.DB.Root(), ch.Host.Tx()
+	for _, q := range ch.alteredSequences() {
+		if key := root.SequenceKey(q); tx != nil && tx.Wrote(key, key+"\x00") {
+			continue
+		}
+		if err := ch.Sequences.ReturnUnused(ctx, root, q); err != nil && !errors.Is(err, catalog.ErrSequenceDropped) {
+			return err
+		}
+	}
+	return nil
+}
+
+// alteredSequences returns the sequence of ALTER SEQUENCE, or those of a table whose identity column ALTER TABLE changes.
+func (ch *Change) alteredSequences() []*catalog.Sequence {
+	alter, table := ch.node.GetAlterSeqStmt(), ch.node.GetAlterTableStmt()
+	changesIdentity := slices.ContainsFunc(table.GetCmds(), func(n *pgquery.Node) bool {
+		return n.GetAlterTableCmd().GetSubtype() == pgquery.AlterTableType_AT_SetIdentity
+	})
+	if alter == nil && !changesIdentity {
 		return nil
 	}
-	if key := root.SequenceKey(q); ch.Host.Tx() != nil && ch.Host.Tx().Wrote(key, key+"\x00") {
-		return nil
-	}
-	if err := ch.Sequences.ReturnUnused(ctx, root, q); !errors.Is(err, catalog.ErrSequenceDropped) {
-		return err
+	schema := ch.Host.LatestSchema()
+	if alter != nil {
+		if q := schema.Sequence(syntax.RelationName(schema, alter.Sequence)); q != nil {
+			return []*catalog.Sequence{q}
+		}
+	} else if t := schema.Table(syntax.RelationName(schema, table.Relation)); t != nil {
+		return sequencesOf(schema, t)
 	}
 	return nil
 }
@@ -173,13 +193,32 @@ func (ch *Change) resetSequence(ctx context.Context, tx *txn.Tx, q *catalog.Sequ
 	return root.SetSequence(tx, q, state)
 }
 
-// restartSequences restarts the sequences of a table, for TRUNCATE ... RESTART IDENTITY.
-func (ch *Change) restartSequences(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table) error {
+// lockSequencesOf makes nextval wait for the open transaction, which is about to restart the sequences of some tables.
+func (ch *Change) lockSequencesOf(ctx context.Context, schema *catalog.Schema, tables []*catalog.Table) error {
+	var list []tablelock.Request
+	for _, t := range tables {
+		for _, q := range sequencesOf(schema, t) {
+			list = append(list, tablelock.OfSequence(q, lock.Exclusive))
+		}
+	}
+	return ch.Overlay.LockTables(ctx, ch.DB, ch.Host.TableLocks(), list)
+}
+
+// sequencesOf returns the sequences that the columns of a table own.
+func sequencesOf(schema *catalog.Schema, t *catalog.Table) (list []*catalog.Sequence) {
 	for _, o := range t.Sequences {
 		if q := schema.SequenceByID(o.Sequence); q != nil {
-			if err := ch.resetSequence(ctx, tx, q, &q.Start); err != nil {
-				return err
-			}
+			list = append(list, q)
+		}
+	}
+	return list
+}
+
+// restartSequences restarts the sequences of a table, for TRUNCATE ... RESTART IDENTITY.
+func (ch *Change) restartSequences(ctx context.Context, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table) error {
+	for _, q := range sequencesOf(schema, t) {
+		if err := ch.resetSequence(ctx, tx, q, &q.Start); err != nil {
+			return err
 		}
 	}
 	return nil

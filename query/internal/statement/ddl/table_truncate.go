@@ -26,6 +26,9 @@ func (ch *Change) truncate(ctx context.Context, s *pgquery.TruncateStmt) error {
 	if err == nil {
 		err = ch.lockTables(ctx, lock.KeyExclusive, list...)
 	}
+	if err == nil && s.RestartSeqs {
+		err = ch.lockSequencesOf(ctx, schema, list)
+	}
 	if err == nil && !ch.inBlock {
 		ids := make([]uint32, len(list))
 		for i, t := range list {
@@ -75,7 +78,7 @@ func (ch *Change) replaceTables(ctx context.Context, list []*catalog.Table) (err
 }
 
 // holdIfEmpty reports whether a table is empty, now and in the snapshot. Without the table's lock, the commit then fails if it has got rows
-// from others. With the lock only the session's own COPY with FREEZE can add rows, which must not conflict.
+// from others. With the lock only the session's own bulk load can add rows, which must not conflict.
 func (ch *Change) holdIfEmpty(ctx context.Context, t *catalog.Table) (bool, error) {
 	tx := ch.Host.Tx()
 	found, err := rowwriter.MayHaveRows(ctx, ch.Runner, tx, t)
