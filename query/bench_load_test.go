@@ -46,7 +46,7 @@ func (w *testCluster) copyRows(b testing.TB, table string, rows iter.Seq[[]strin
 	b.Helper()
 	s := w.Engines[0].Session()
 	defer s.Close(b.Context())
-	require.NoError(b, s.RunAll(b.Context(), "copy "+table+" from stdin with (freeze)", func(r *query.Result) (err error) {
+	require.NoError(b, s.RunAll(b.Context(), "copy "+table+" from stdin", func(r *query.Result) (err error) {
 		defer func() { err = errors.Join(err, r.Copy.Close()) }()
 		row := make([]value.Value, len(r.Copy.Columns))
 		for fields := range rows {

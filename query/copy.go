@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -40,6 +41,7 @@ type Copy struct {
 	lookups        []defaultColumn // the columns of OIDs, whose queries convert their text
 	callsFunctions bool            // defaults call user-defined functions
 	filter         *plannedQuery   // WHERE, with a row as its parameters; may be nil
+	changesRows    bool            // it is COPY TO of an INSERT, UPDATE or DELETE
 	last           bool            // no other statement follows in its transaction
 	followed       bool            // another one does; neither is set if that is unknown, as in the extended protocol
 	added          int             // rows added so far
@@ -49,8 +51,9 @@ type Copy struct {
 	bytes      int
 	lines      []int           // the input line of each of rows
 	encoded    [][]value.Value // the batch before rows, if its memory can be used again
-	frozenRows *bulk.Writer    // for COPY WITH (FREEZE); nil before its first write
-	load       *bulk.Load      // for another COPY of many rows into an empty table
+	numbering  *copyNumbering  // may be nil
+	load       *bulk.Load      // for a COPY of many rows into an empty table
+	attaches   bool            // the load becomes a part of the transaction: see maybeBeginFrozenLoad
 	wrote      bool
 	isAdmitted bool
 	// writer has a command if triggers or functions can see the rows. These are then pending until they are written.
@@ -58,6 +61,7 @@ type Copy struct {
 	steps    rowSteps
 	change   binder.Change // of the writer
 	st       *statement
+	limits   statementLimits
 	progress *monitor.Progress
 	shown    bool
 }
@@ -72,8 +76,7 @@ type defaultColumn struct {
 // copyBytes is how many bytes of rows a COPY collects before it writes them.
 const copyBytes = 1 << 20
 
-// copy runs COPY until the client has to send or receive rows. Rows are written in the statement's transaction until Done. COPY ...
-// WITH (FREEZE) into an empty table commits them in parts instead, which other transactions see at once.
+// copy runs COPY until the client has to send or receive rows. The rows from the client appear when the statement's transaction commits.
 func (st *statement) copy(ctx context.Context) (*Result, error) {
 	s := st.node.GetCopyStmt()
 	switch {
@@ -101,13 +104,6 @@ func (st *statement) copy(ctx context.Context) (*Result, error) {
 	st.session.block.note(ranStatement)
 	if err := c.bindTable(ctx, st, s); err != nil {
 		return nil, err
-	}
-	if c.frozen { // the rows stay if the transaction fails, so it must not have deleted other rows
-		hasRows, err := rowwriter.MayHaveRows(ctx, st.session.engine.runner, st.session.block.tx, c.table)
-		if err != nil {
-			return nil, err
-		}
-		c.frozen = !hasRows && c.s.block.loads.Find(c.table) == nil && c.s.isShared(c.table) && !c.s.block.has(truncatedTables)
 	}
 	c.initProgress("COPY FROM", c.table)
 	return &Result{Command: "COPY", Copy: c}, nil
@@ -145,7 +141,7 @@ func (st *statement) copyOut(ctx context.Context, s *pgquery.CopyStmt, c *Copy) 
 	if err != nil {
 		return nil, err
 	}
-	c.Columns = r.Columns
+	c.Columns, c.changesRows = r.Columns, !syntax.OnlySelects(n)
 	r.Command, r.Copy, r.Changed = "COPY", c, len(r.Rows)
 	if err := c.bindOptions(); err != nil {
 		r.Close()
@@ -216,21 +212,17 @@ func (c *Copy) lockTable(ctx context.Context, st *statement, s *pgquery.CopyStmt
 	}
 }
 
-// bindTable calls lockTable, and prepares defaults and foreign key checks. It turns FREEZE off for a table with triggers or foreign keys.
+// bindTable calls lockTable, and prepares defaults and foreign key checks.
 func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt) error {
 	schema, err := c.lockTable(ctx, st, s)
 	if err != nil {
 		return err
 	}
 	c.schema = schema
-	if len(c.table.Triggers) > 0 || c.table.Inheritance != nil || c.table.HasExclusions() {
-		c.frozen = false
-	}
 	if tx := c.s.block.tx; tx.PerStatement() {
 		ignoreBackfills(tx, []*catalog.Table{c.table})
 	}
-	if len(c.table.ForeignKeys) > 0 && !c.table.ForeignKeysOff { // also of rows that are written in parts
-		c.frozen = false
+	if len(c.table.ForeignKeys) > 0 && !c.table.ForeignKeysOff {
 		if err := holdVersions(c.s.block.tx, heldTables(c.s.block.tx, schema.Related(c.table), []*catalog.Table{c.table})); err != nil {
 			return err
 		}
@@ -258,7 +250,11 @@ func (c *Copy) bindTable(ctx context.Context, st *statement, s *pgquery.CopyStmt
 	if err := cmp.Or(c.bindOptions(), c.bindLookups(ctx, schema)); err != nil {
 		return err
 	}
-	return c.beginWriter(ctx, schema)
+	if err := c.beginWriter(ctx, schema); err != nil {
+		return err
+	}
+	c.planNumbering()
+	return nil
 }
 
 // bindDefaults prepares the defaults of the columns that the rows do not have.
@@ -275,7 +271,7 @@ func (c *Copy) bindDefaults(ctx context.Context, st *statement, schema *catalog.
 			u.query, err = optimizeQuery(ctx, q, st.session.settings.Now().JoinOptions(), nil, nil)
 		}
 		if err == nil && q.Procedures { // these functions read and write in the transaction, so the rows must too
-			c.frozen, c.callsFunctions = false, true
+			c.callsFunctions = true
 		}
 		if err == nil && !q.Procedures && !plan.Volatile(q.Rel) { // the others are only computed for rows
 			u.value, err = c.evalScalar(ctx, u.query)
@@ -322,15 +318,53 @@ func (c *Copy) evalScalar(ctx context.Context, q *plannedQuery, args ...value.Va
 	return rows[0][0], nil
 }
 
+// continueUnder gives the later messages of the COPY the limits of its statement, whose result is r.
+func (c *Copy) continueUnder(l statementLimits, r *Result) {
+	c.limits = l
+	more := r.More
+	if more == nil || l.deadline.IsZero() || c.changesRows { // which may be committed
+		return
+	}
+	r.More = func() (rows [][]value.Value, err error) {
+		err = c.resume(context.Background(), func(context.Context) (err error) {
+			rows, err = more()
+			return err
+		})
+		return rows, err
+	}
+}
+
+// Deadline returns when statement_timeout ends the COPY, and the zero time if it never does. The caller must not wait for rows beyond it.
+func (c *Copy) Deadline() time.Time { return c.limits.deadline }
+
+// resume runs a later step of the COPY, unless that has been canceled. An error fails the transaction.
+func (c *Copy) resume(ctx context.Context, step func(ctx context.Context) error) error {
+	s := c.s
+	return s.enter(ctx, &c.limits, func(ctx context.Context) error {
+		err := cmp.Or(ctx.Err(), s.locks.Check())
+		if err == nil {
+			err = step(s.locks.WithLease(ctx))
+		}
+		return s.fail(err)
+	})
+}
+
 // Add buffers a row with a value for each of Columns, and fills in the defaults of the other columns. When the buffer is full
 // it writes the rows, and may switch to a bulk load first. So its error can be that of an earlier row.
 func (c *Copy) Add(ctx context.Context, row []value.Value) error {
 	c.added++
 	c.progress.Rows.Add(1)
-	values := c.nextRow()
-	for i, place := range c.tableIndex {
-		values[place] = row[i]
-	}
+	line := cmp.Or(c.SourceLine, c.added)
+	return c.resume(ctx, func(ctx context.Context) error {
+		if c.numbering != nil {
+			return c.collect(ctx, row[:len(c.tableIndex)], line)
+		}
+		return c.addRow(ctx, c.nextRow(row), line)
+	})
+}
+
+// addRow is Add for a result of nextRow.
+func (c *Copy) addRow(ctx context.Context, values []value.Value, line int) error {
 	for _, u := range c.lookups {
 		var err error
 		if values[u.index], err = c.evalScalar(ctx, u.query, values[u.index]); err != nil {
@@ -346,7 +380,6 @@ func (c *Copy) Add(ctx context.Context, row []value.Value) error {
 			return err
 		}
 	}
-	line := cmp.Or(c.SourceLine, c.added)
 	keep, err := c.keeps(ctx, values)
 	if keep && c.writer.command != nil {
 		keep, err = c.writeRow(ctx, values, line)
@@ -356,7 +389,7 @@ func (c *Copy) Add(ctx context.Context, row []value.Value) error {
 		return c.s.discloseRow(err, []plan.RequiredPrivilege{c.insertPrivilege()})
 	}
 	c.rows, c.lines = append(c.rows, values), append(c.lines, line)
-	c.bytes += rowwriter.RowMemoryBytes(row)
+	c.bytes += rowwriter.RowMemoryBytes(values)
 	if len(c.rows) < rowwriter.RowsPerWrite && c.bytes < copyBytes {
 		if !c.isAdmitted && max(c.bytes, len(c.rows)*rowwriter.LockBytes) > c.s.engine.freeBytes() {
 			defer c.awaitClient()
@@ -374,19 +407,34 @@ func (c *Copy) Add(ctx context.Context, row []value.Value) error {
 	return c.write(ctx)
 }
 
-// nextRow returns a row of nulls. It reuses a row of the previous batch if a bulk.Writer has encoded that.
-func (c *Copy) nextRow() []value.Value {
+// nextRow returns a row of the table with the values of Columns, and otherwise nulls. It reuses a row of the previous batch if a
+// bulk.Writer has encoded that.
+func (c *Copy) nextRow(copied []value.Value) (values []value.Value) {
 	if n := len(c.rows); n < len(c.encoded) {
-		clear(c.encoded[n])
-		return c.encoded[n]
+		values = c.encoded[n]
+		clear(values)
+	} else {
+		values = make([]value.Value, len(c.table.Columns))
 	}
-	return make([]value.Value, len(c.table.Columns))
+	for i, place := range c.tableIndex {
+		values[place] = copied[i]
+	}
+	return values
 }
 
 // Done ends a COPY from the client: it writes the remaining rows, fires the AFTER triggers, checks foreign keys, publishes a
 // bulk load, and commits an implicit transaction block that ends with the COPY. It returns the number of rows.
 func (c *Copy) Done(ctx context.Context) (int, error) {
-	var err error
+	err := c.resume(ctx, c.finish)
+	return c.result.Changed, err
+}
+
+// finish implements Done.
+func (c *Copy) finish(ctx context.Context) error {
+	err := c.addCollected(ctx)
+	if err != nil {
+		return err
+	}
 	if c.isAdmitted {
 		err = c.admit(ctx)
 	} else if tx := c.s.block.tx; tx != nil {
@@ -394,9 +442,6 @@ func (c *Copy) Done(ctx context.Context) (int, error) {
 	}
 	if err == nil && len(c.rows) > 0 {
 		err = c.write(ctx)
-	}
-	if err == nil && c.frozenRows != nil {
-		err = c.frozenRows.Finish()
 	}
 	if err == nil {
 		err = c.writer.finish(ctx)
@@ -412,23 +457,11 @@ func (c *Copy) Done(ctx context.Context) (int, error) {
 		err = c.s.EndImplicitBlock(ctx)
 	}
 	if err != nil {
-		return c.result.Changed, c.s.discloseRow(err, []plan.RequiredPrivilege{c.insertPrivilege()})
+		return c.s.discloseRow(err, []plan.RequiredPrivilege{c.insertPrivilege()})
 	}
 	if c.writer.load != nil {
 		c.writer.count(catalog.Insert, c.result.Changed)
 	}
-	return c.result.Changed, nil
-}
-
-// publish makes the rows of a load visible: at once, or with the COMMIT of the transaction.
-func (c *Copy) publish(ctx context.Context) error {
-	if c.s.block.isImplicit() && c.last {
-		return c.load.Publish(c.s.holding(ctx, c.s.block.tx), c.s.block.readingTx())
-	}
-	if err := c.s.block.loads.Keep(c.load); err != nil {
-		return err
-	}
-	c.load = nil
 	return nil
 }
 
@@ -436,18 +469,12 @@ func (c *Copy) publish(ctx context.Context) error {
 // finished. The caller must call it even if Done has failed.
 func (c *Copy) Close() error {
 	c.s.engine.progress.Remove(c.progress)
+	defer c.limits.end()
 	defer c.s.endGrant()
 	c.endCommand()
-	return c.abortLoad(context.Background())
-}
-
-// abortLoad discards the bulk load or stops the writer of COPY WITH (FREEZE), unless it has finished.
-func (c *Copy) abortLoad(ctx context.Context) error {
-	switch {
-	case c.load != nil:
-		return c.load.Abandon(ctx)
-	case c.frozenRows != nil:
-		return c.frozenRows.Abort()
+	err := c.abortLoad(context.Background())
+	if c.s.block.isFailed() { // others may wait for its locks
+		c.s.endStatement(context.Background())
 	}
-	return nil
+	return err
 }

@@ -2,6 +2,8 @@ package query_test
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -108,16 +111,46 @@ func TestLoadOfReplacedTable(t *testing.T) {
 	})
 }
 
-// COPY WITH (FREEZE) writes the entries of an index that was created after it had encoded rows.
-func TestFrozenRowsGetEntriesOfNewIndex(t *testing.T) {
+// COPY WITH (FREEZE) is a part of its transaction. After TRUNCATE it is a load, also if the transaction has other writes.
+func TestFrozenRowsBelongToTheirTransaction(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := bootWithoutTableLocks(t, 1, 1).Engines[0]
+		e, analyze := bootAnalyzed(t, meta.Format)
 		s, other := e.Session(), e.Session()
 		defer s.Close(t.Context())
 		defer other.Close(t.Context())
-		play(t, s, []step{{"create table t (a int)", nil}})
-		require.NoError(t, copyBeside(t, s, "copy t from stdin with (freeze)", other, []step{{"create unique index on t (a)", nil}}))
-		play(t, other, []step{{"select count(*) from t", []string{"4100"}}, {"insert into t values (7)", []string{"!23505"}}})
+		play(t, s, []step{{"create table u (a int primary key)", nil}, {"create table notes (a int)", nil}})
+		for i, c := range []struct {
+			rows, before, after, want string // the rows of t at first and at last
+			isLoad                    bool
+		}{
+			{"0", "truncate t", "rollback", "0", false},
+			{"3", "truncate t", "rollback", "3", false},
+			{"0", "select", "rollback", "0", false},
+			{"0", "truncate t; savepoint p", "rollback to p; commit", "0", false},
+			{"0", "truncate t", "savepoint p; delete from t; rollback to p; commit", "4100", false},
+			{"0", "truncate t; insert into t values (-1)", "commit", "4101", false},
+			{"3", "truncate t", "delete from t where a < 100; commit", "4000", false},
+			{"3", "truncate t", "truncate t; commit", "0", false},
+			{"0", "truncate t; insert into notes values (1)", "insert into notes values (2); commit", "4100", true},
+			{"3", "set transaction isolation level read committed; truncate t; insert into notes values (1)", "commit", "4100", true},
+		} {
+			sqltest.RunEach(t, s, "drop table if exists t", "create table t (a int unique)", "insert into t select generate_series(1, "+c.rows+")", "begin")
+			sqltest.RunEach(t, s, strings.Split(c.before, "; ")...)
+			require.NoError(t, copyBeside(t, s, "copy t from stdin with (freeze)", other, []step{{fmt.Sprintf("create table other%d ()", i), nil}}), c)
+			play(t, other, []step{{"select count(*) from t", []string{c.rows}}})
+			sqltest.RunEach(t, s, strings.Split(c.after, "; ")...)
+			play(t, other, []step{{"select count(*) from t", []string{c.want}}, {"select count(*) from t where a > -2", []string{c.want}}})
+			if c.isLoad {
+				_, scanned := analyze()
+				require.False(t, scanned, c)
+			}
+		}
+		sqltest.RunEach(t, s, "begin", "truncate t, u")
+		for _, table := range []string{"t", "u"} {
+			require.NoError(t, copyBeside(t, s, "copy "+table+" from stdin with (freeze)", other, nil))
+		}
+		play(t, s, []step{{"select count(*) from t join u using (a)", []string{"4100"}}, {"commit", nil}})
+		play(t, other, []step{{"select count(*) from t join u using (a)", []string{"4100"}}, {"insert into u values (7)", []string{"!23505"}}})
 	})
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/state/sqlerror"
 	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
-	"github.com/phantomdb/phantomdb/query/internal/statement/bulk"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -123,7 +122,7 @@ func (c *Copy) write(ctx context.Context) (err error) {
 	return nil
 }
 
-// writeBatch passes rows to the writer, after it has chosen their store: the bulk load, that of COPY WITH (FREEZE), or the transaction.
+// writeBatch passes rows to the writer, after it has chosen their store: the bulk load, or the transaction.
 func (c *Copy) writeBatch(ctx context.Context, rows [][]value.Value) error {
 	if !c.wrote && c.load == nil && !c.s.block.loads.IsEmpty() { // a few rows, in a transaction block with loads
 		if err := c.maybeBeginLoad(ctx); err != nil {
@@ -136,10 +135,7 @@ func (c *Copy) writeBatch(ctx context.Context, rows [][]value.Value) error {
 		return err
 	}
 	w := &c.writer
-	switch {
-	case c.load != nil:
-		w.load = c.load.Rows
-	case !c.frozen:
+	if c.load == nil {
 		if err := catalog.HoldTableVersion(c.s.block.tx, c.table); err != nil { // before the transaction has a later timestamp
 			return err
 		}
@@ -147,43 +143,8 @@ func (c *Copy) writeBatch(ctx context.Context, rows [][]value.Value) error {
 			return err
 		}
 		return w.write(ctx, w.change, rowwriter.NewChangedRows(ctx, c.s.engine.runner, rows), false)
-	case c.frozenRows == nil:
-		c.frozenRows = bulk.NewWriter(ctx, c.s.engine.runner, "COPY "+c.table.Name, c.table, bulk.Target{Current: c.frozenTable, Visible: true})
-		w.load = c.frozenRows
 	}
+	w.load = c.load.Rows
 	c.encoded, c.rows = rows, rows[:0] // a load keeps no rows
 	return w.writeRows(ctx, &rowBatch{event: catalog.Insert, rows: rows, own: rows}, nil)
-}
-
-// frozenTable returns the table of COPY WITH (FREEZE) as tx sees it, and makes tx fail if its definition changes. It
-// returns an error if the table was replaced, has other columns or is being moved since the COPY began.
-func (c *Copy) frozenTable(ctx context.Context, tx *txn.Tx) (*catalog.Table, error) {
-	schema, err := c.s.db.SchemaFor(ctx, tx)
-	if err != nil {
-		return nil, err
-	}
-	t := schema.Table(c.table.QualifiedName())
-	if t == nil || t.ID != c.table.ID || len(t.Columns) != len(c.table.Columns) || t.Moving != nil {
-		return nil, sqlstate.New(sqlstate.ObjectInUse, "table %q was changed while rows were copied into it", c.table.Name)
-	}
-	return t, catalog.HoldTableVersion(tx, t)
-}
-
-// maybeBeginLoad switches the COPY to a bulk load if it has written nothing yet and the table allows one, or continues the
-// transaction's load of the table.
-func (c *Copy) maybeBeginLoad(ctx context.Context) error {
-	if c.wrote || c.frozen || c.st.command != nil || c.s.block.isImplicit() && c.followed {
-		return nil
-	}
-	ctx = c.writing(ctx)
-	if l := c.s.block.loads.Find(c.table); l != nil { // of an earlier COPY in the transaction
-		c.load = l
-		l.BeginRows(ctx, "COPY "+c.table.Name)
-		return nil
-	}
-	eligible, err := c.s.canBulkLoad(ctx, c.table)
-	if eligible && err == nil {
-		c.load, err = bulk.Begin(c.s.watched(ctx), c.s.engine.runner, c.s.db.Database, c.table, "COPY "+c.table.Name)
-	}
-	return err
 }

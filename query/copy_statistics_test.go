@@ -84,9 +84,7 @@ func TestAnalyzeSeesChangesSinceLoad(t *testing.T) {
 			rows   int64
 		}{
 			{"copy t from stdin", nil, 4_100},
-			{"copy t from stdin with (freeze)", nil, 4_100},
 			{"copy t from stdin", []step{{"insert into t values (-1)", nil}}, 4_101},
-			{"copy t from stdin with (freeze)", []step{{"insert into t values (-1)", nil}}, 4_101},
 		} {
 			play(t, s, []step{{"drop table t", nil}, {"create table t (a int)", nil}})
 			require.NoError(t, copyBeside(t, s, c.sql, e.Session(), c.beside))

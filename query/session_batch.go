@@ -128,7 +128,12 @@ func (s *Session) EndImplicitBlock(ctx context.Context) error {
 	}
 	var r *Result
 	var err error
-	s.observed.accountForLast(ctx, func(ctx context.Context) { r, err = s.commitStatement(ctx, false) })
+	s.observed.accountForLast(ctx, func(ctx context.Context) {
+		err = s.enterOnce(ctx, &noConstants, func(ctx context.Context) (err error) { // deferred checks and loads can wait for locks
+			r, err = s.commitStatement(ctx, false)
+			return err
+		})
+	})
 	s.observed.countTransactionEnd(r, err)
 	s.observed.markIdle(time.Now())
 	s.updateAdmission(err != nil && ctx.Err() != nil)

@@ -95,7 +95,6 @@ const (
 	ranStatement blockWork = 1 << iota // so the snapshot and the isolation level are fixed
 	readTables
 	lockedTables         // by LOCK TABLE before format 4
-	truncatedTables      // before format 4, so that the commit fails if an empty one gets rows from another transaction
 	changedTableVersions // see changeTableVersion
 	changedDirectory
 	beganForStatement // it is an ownBlock

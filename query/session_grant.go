@@ -285,7 +285,7 @@ func (c *Copy) admit(ctx context.Context) error {
 	s, f := c.s, &c.s.runningGrant().frame
 	needed := s.engine.largeQueryBytes()
 	f.rows = int64(c.bytes) + int64(len(c.rows)*len(c.table.Columns))*rowsource.ValueBytes
-	if c.load != nil || c.frozen {
+	if c.load != nil {
 		sortBytes := 2 * int64(s.engine.runner.SortBytes) // one run is written while the next is collected
 		needed += sortBytes
 		f.buffers = min(f.buffers+f.rows, sortBytes)

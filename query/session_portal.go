@@ -45,28 +45,22 @@ func (r *Result) Compute(ctx context.Context, n int) (err error) {
 	return err
 }
 
-func (r *Result) compute(ctx context.Context, rest *cursor.Rows, n int) (err error) {
+func (r *Result) compute(ctx context.Context, rest *cursor.Rows, n int) error {
 	s := r.session
-	ctx, cancel := s.withTimeouts(ctx)
-	defer cancel()
-	defer func() {
-		if d := recover(); d != nil {
-			err = s.engine.runner.Defects.FromPanic(d, "portal", r.Command)
-		}
-		err = asTimeoutError(ctx, s.fail(err))
-		s.endStatement(ctx)
-		s.endGrant()
-		s.observed.markIdle(time.Now())
-	}()
-	if err := s.locks.Check(); err != nil {
-		return err
-	}
 	if n == 0 {
 		n = math.MaxInt
 	}
 	s.observed.activity.MarkActive(r.detached.sql, s.settings.Now(), time.Now())
 	s.running.setsConfig = false
-	err = rest.Ensure(s.locks.WithLease(ctx), min(int64(n), cursor.AllRows))
+	err := s.enterOnce(ctx, &noConstants, func(ctx context.Context) error {
+		if err := s.locks.Check(); err != nil {
+			return s.fail(err)
+		}
+		return s.fail(rest.Ensure(s.locks.WithLease(ctx), min(int64(n), cursor.AllRows)))
+	})
 	r.Set = r.Set || s.running.setsConfig
+	s.endStatement(ctx)
+	s.endGrant()
+	s.observed.markIdle(time.Now())
 	return err
 }

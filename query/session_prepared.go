@@ -65,20 +65,21 @@ func (s *Session) Prepare(ctx context.Context, sql string, declared []value.Kind
 // user-defined type with that OID. An error fails the transaction block.
 func (s *Session) PrepareTypes(ctx context.Context, sql string, declared []value.Type) (*Prepared, error) {
 	s.observed.noteParse()
-	ctx, cancel := s.withTimeouts(ctx)
-	defer cancel()
 	p := &Prepared{sql: sql}
 	var tree exec.Hold
 	defer tree.Release()
-	err := s.holdForParser(&tree, sql)
-	if err == nil {
-		declared, err = s.resolveTypeOIDs(ctx, declared)
-	}
-	if err == nil {
-		err = s.prepare(ctx, p, declared)
-	}
+	err := s.enterOnce(ctx, &p.scan, func(ctx context.Context) error {
+		err := s.holdForParser(&tree, sql)
+		if err == nil {
+			declared, err = s.resolveTypeOIDs(ctx, declared)
+		}
+		if err == nil {
+			err = s.prepare(ctx, p, declared)
+		}
+		return s.fail(err)
+	})
 	if err != nil {
-		return nil, s.fail(asTimeoutError(ctx, err))
+		return nil, err
 	}
 	return p, nil
 }
@@ -103,12 +104,7 @@ func (s *Session) resolveTypeOIDs(ctx context.Context, types []value.Type) ([]va
 
 // prepare parses and binds a statement, unless its plan is cached, and determines the types of its parameters
 // and columns.
-func (s *Session) prepare(ctx context.Context, p *Prepared, declared []value.Type) (err error) {
-	defer func() {
-		if d := recover(); d != nil {
-			err = s.engine.runner.Defects.FromPanic(d, "statement", string(p.scan.Text()))
-		}
-	}()
+func (s *Session) prepare(ctx context.Context, p *Prepared, declared []value.Type) error {
 	if err := p.scan.Scan(p.sql); err != nil {
 		return err
 	}
@@ -261,8 +257,9 @@ func (p *Prepared) run(ctx context.Context, s *Session, args []value.Value, arou
 	p.runs++
 	r := request{sql: p.sql, args: args, scan: &p.scan, preparedStmt: p}
 	if p.hasDomains {
-		if err := s.newStatement(r).checkDomains(ctx); err != nil {
-			return nil, s.fail(err)
+		err := s.enterOnce(ctx, &p.scan, func(ctx context.Context) error { return s.fail(s.newStatement(r).checkDomains(ctx)) })
+		if err != nil {
+			return nil, err
 		}
 	}
 	to := destination(toCaller{})

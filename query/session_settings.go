@@ -2,7 +2,6 @@ package query
 
 import (
 	"context"
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
-	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/state/settings"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -214,18 +212,6 @@ func (s *Session) Setting(name string) string {
 func (s *Session) Duration(name string) time.Duration {
 	d, _ := settings.ParseDuration(s.Setting(name))
 	return d
-}
-
-// errTimeout is the cause when statement_timeout cancels a statement. Lower layers may return it in place of the context's error.
-var errTimeout = fmt.Errorf("statement timeout: %w", context.DeadlineExceeded)
-
-// withTimeouts applies statement_timeout and lock_timeout.
-func (s *Session) withTimeouts(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx = lockwait.WithTimeout(ctx, s.settings.Now().LockTimeout())
-	if d := s.settings.Now().StatementTimeout(); d > 0 {
-		return context.WithTimeoutCause(ctx, d, errTimeout)
-	}
-	return ctx, func() {}
 }
 
 // Locale returns the settings on which the text form of a date or an interval depends.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/base/stats"
@@ -59,16 +60,29 @@ func (st *statement) runAsCommand(ctx context.Context) (*Result, error) {
 }
 
 // runForClient runs a statement with all that belongs to the client's request.
-func (st *statement) runForClient(ctx context.Context) (*Result, error) {
+func (st *statement) runForClient(ctx context.Context) (r *Result, err error) {
 	s := st.session
 	if f := s.forwarding; f != nil && f.batch != nil { // another node has run it
 		return st.replayStep(ctx)
 	}
-
-	// 1. Start the meters and the timeouts, so that they include every wait, and show the statement as active.
 	ctx, meter := s.observed.metered(ctx)
-	ctx, cancel := s.withTimeouts(ctx)
-	defer cancel()
+	limits := s.startLimits(st.scan)
+	err = s.enter(ctx, &limits, func(ctx context.Context) (err error) {
+		r, err = st.runAndCount(ctx, meter)
+		return err
+	})
+	limits.end()
+	if r != nil && r.Copy != nil {
+		r.Copy.continueUnder(limits, r)
+	}
+	return r, err
+}
+
+// runAndCount is the first message of a client's statement.
+func (st *statement) runAndCount(ctx context.Context, meter *cluster.Meter) (*Result, error) {
+	s := st.session
+
+	// 1. Read the meters, so that they include every wait, and show the statement as active.
 	if err := s.locks.Check(); err != nil {
 		return nil, s.fail(err)
 	}
@@ -124,7 +138,7 @@ func (st *statement) runForClient(ctx context.Context) (*Result, error) {
 	} else if s.running.held.Bytes() > 0 {
 		r.session = s
 	}
-	if r == nil || r.More == nil { // otherwise More has the time limit, and reports it
+	if r == nil || r.More == nil {
 		s.running.scan.Trim()
 		if cap(s.running.planKey) > maxKey {
 			s.running.planKey = nil
@@ -501,14 +515,4 @@ func (st *statement) buildPlan(ctx context.Context, schema *catalog.Schema, lift
 		return nil, err
 	}
 	return c, nil
-}
-
-// asTimeoutError returns the error of statement_timeout if that has caused err, and otherwise err.
-func asTimeoutError(ctx context.Context, err error) error {
-	code := sqlstate.Of(err)
-	// A transaction that is canceled while it waits for a lock is aborted, and would otherwise be retried.
-	if (code == sqlstate.QueryCanceled || code == sqlstate.SerializationFailure) && errors.Is(context.Cause(ctx), errTimeout) {
-		return sqlstate.New(sqlstate.QueryCanceled, "canceling statement due to statement timeout")
-	}
-	return err
 }

@@ -9,7 +9,6 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
@@ -78,9 +77,6 @@ func (st *statement) changeSchema(ctx context.Context) (*Result, error) {
 	tag, filled, err := st.newSchemaChange().Run(ctx)
 	if err != nil {
 		return nil, err
-	}
-	if tx := s.block.tx; tx != nil && st.node.GetTruncateStmt() != nil && tx.Format() < meta.FormatLockModes {
-		s.block.note(truncatedTables)
 	}
 	if s.block.tx == nil {
 		s.afterSchemaChange(ctx)

@@ -279,7 +279,7 @@ func TestReindexConcurrentlyWaitsForReaders(t *testing.T) {
 	})
 }
 
-// pgbench -i sends this. Before format 4 the TRUNCATE must not take the frozen rows for those of another transaction.
+// pgbench -i sends this. Before format 4 the TRUNCATE must not take the loaded rows for those of another transaction.
 func TestCopyFreezeFollowsTruncate(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		for _, format := range []uint64{3, 4} {

@@ -41,6 +41,7 @@ type conn struct {
 	idleInTxnTimeout time.Duration // in a transaction block; 0: none
 	readTimeout      time.Duration // idleTimeout or idleInTxnTimeout
 	writeTimeout     time.Duration // 0: none
+	copyDeadline     time.Time     // of the running COPY FROM STDIN; zero: none
 
 	terminated atomic.Bool // terminate was called
 	notified   atomic.Bool // notify was called
@@ -85,15 +86,18 @@ type countingConn struct {
 	c *conn
 }
 
-// Read reads under the idle timeout, and counts the bytes. After terminate, and after an interruption whose deadline it may have
-// overwritten, it returns os.ErrDeadlineExceeded without reading.
+// Read reads under the idle timeout or the deadline of a COPY, and counts the bytes. After terminate, and after an interruption whose
+// deadline it may have overwritten, it returns os.ErrDeadlineExceeded without reading.
 func (n countingConn) Read(b []byte) (int, error) {
 	if n.c.terminated.Load() {
 		return 0, os.ErrDeadlineExceeded
 	}
-	if n.c.readTimeout > 0 {
-		if err := n.SetReadDeadline(time.Now().Add(n.c.readTimeout)); err != nil {
+	if deadline := n.c.readDeadline(); !deadline.IsZero() {
+		if err := n.SetReadDeadline(deadline); err != nil {
 			return 0, err
+		}
+		if n.c.busy && n.c.cancellationError() != nil {
+			return 0, os.ErrDeadlineExceeded
 		}
 		if n.c.terminated.Load() || n.c.notified.Load() || n.c.s.draining.Load() && !n.c.sawDraining { // its deadline may have been overwritten just now
 			return 0, os.ErrDeadlineExceeded
@@ -102,6 +106,18 @@ func (n countingConn) Read(b []byte) (int, error) {
 	got, err := n.read(b)
 	n.c.s.stats.in.Add(uint64(got))
 	return got, err
+}
+
+// readDeadline returns when a read that begins now must end, and the zero time if it may wait for ever.
+func (c *conn) readDeadline() time.Time {
+	if c.readTimeout <= 0 {
+		return c.copyDeadline
+	}
+	idle := time.Now().Add(c.readTimeout)
+	if c.copyDeadline.IsZero() || idle.Before(c.copyDeadline) {
+		return idle
+	}
+	return c.copyDeadline
 }
 
 // read reads a request, or more data of the running statement.
@@ -274,6 +290,8 @@ func (c *conn) receive() (kind byte, body []byte, err error) {
 			return 0, nil, errShutdown()
 		case c.cancellationError() != nil:
 			return 0, nil, c.cancellationError()
+		case !c.copyDeadline.IsZero() && !time.Now().Before(c.copyDeadline):
+			return 0, nil, sqlstate.New(sqlstate.QueryCanceled, "canceling statement due to statement timeout")
 		case c.s.draining.Load() && !c.sawDraining:
 			if !block && !c.pendingSync {
 				return 0, nil, errShutdown()

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
@@ -106,8 +107,16 @@ func (c *conn) sendCopyRow(r *query.Result, row []value.Value, header string) (e
 
 // copyIn receives and parses the rows of a COPY FROM STDIN, and adds them to the table through to. After CopyDone it finishes
 // the COPY and returns their number. It always closes to.
-func (c *conn) copyIn(ctx context.Context, to *query.Copy) (int, error) {
-	defer func() { _ = to.Close() }() // after an earlier error; otherwise Done has returned its error
+func (c *conn) copyIn(ctx context.Context, to *query.Copy) (_ int, err error) {
+	c.copyDeadline = to.Deadline()
+	defer func() {
+		if !c.copyDeadline.IsZero() {
+			c.copyDeadline = time.Time{}
+			_ = c.wire.SetReadDeadline(time.Time{}) // if this fails, so does the next read
+		}
+		_ = c.session.Fail(err) // so that Close releases the locks
+		_ = to.Close()          // after an earlier error; otherwise Done has returned its error
+	}()
 	to.Count(0, 0)
 	if err := c.out.flush(); err != nil {
 		return 0, err

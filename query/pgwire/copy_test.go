@@ -82,13 +82,13 @@ func TestCopy(t *testing.T) {
 	require.NoError(t, c.QueryRow(ctx, "select count(*) from t").Scan(&n))
 	require.EqualValues(t, 3, n)
 
-	// FREEZE, whose rows survive a rollback, only applies to an empty table.
+	// FREEZE changes nothing of that.
 	for _, x := range []struct {
 		before, end string
 		want        int64
 	}{
 		{"truncate t", "rollback", 3}, {"truncate t", "commit", 2}, {"delete from t", "commit", 2},
-		{"commit; delete from t; commit; begin; insert into t (a) values (1)", "rollback", 0}, {"truncate t", "rollback", 2},
+		{"commit; delete from t; commit; begin; insert into t (a) values (1)", "rollback", 0}, {"truncate t", "rollback", 0},
 	} {
 		_, err = c.PgConn().Exec(ctx, "begin; "+x.before).ReadAll()
 		require.NoError(t, err)
@@ -164,8 +164,7 @@ func TestCopyNulls(t *testing.T) {
 	require.Equal(t, "42P10", code(err))
 }
 
-// COPY WITH (FREEZE) writes in parallel transactions. It finds a duplicate key in another batch, and writes nothing after
-// it has returned.
+// COPY WITH (FREEZE) finds a duplicate key in another batch, and leaves no rows then.
 func TestManyFrozenRows(t *testing.T) {
 	t.Parallel()
 	s := serve(t, boot(t), pgwire.Options{})
@@ -185,15 +184,13 @@ func TestManyFrozenRows(t *testing.T) {
 			data += "0\t-1\n"
 		}
 		_, err = c.PgConn().CopyFrom(ctx, strings.NewReader(data), "copy many from stdin with (freeze on)")
-		var n, sum, later int
-		require.NoError(t, c.QueryRow(ctx, "select count(*), sum(b) from many").Scan(&n, &sum))
+		var n, sum int
+		require.NoError(t, c.QueryRow(ctx, "select count(*), coalesce(sum(b), 0) from many").Scan(&n, &sum))
 		if again {
 			var e *pgconn.PgError
 			require.ErrorAs(t, err, &e)
 			require.Equal(t, "23505", e.Code)
-			time.Sleep(10 * time.Millisecond) // a writer that is still running would add rows
-			require.NoError(t, c.QueryRow(ctx, "select count(*) from many").Scan(&later))
-			require.Equal(t, n, later)
+			require.Zero(t, n)
 			continue
 		}
 		require.NoError(t, err)

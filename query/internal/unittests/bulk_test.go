@@ -149,7 +149,7 @@ func TestExpiredLoadIsNeverPublished(t *testing.T) {
 		f.SweepByRows(t.Context())
 		require.NotEmpty(t, f.Stored(t), "a sweep spares a running load")
 		f.Commit(t, func(tx *txn.Tx) error { // as if the load's node had stopped renewing it
-			hidden, err := l.Rows.Current(t.Context(), tx)
+			hidden, err := f.table.WithID(f.Schema(t).Next - 1) // the last ID that was reserved
 			require.NoError(t, err)
 			return catalog.ExtendLoad(tx, hidden, time.Now().Add(-time.Second))
 		})

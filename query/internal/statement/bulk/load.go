@@ -137,9 +137,7 @@ func (l *Load) setExpiry(ctx context.Context, until time.Time) error {
 
 // BeginRows creates the writer for the rows of one statement. Several statements of a transaction can add to one load.
 func (l *Load) BeginRows(ctx context.Context, sql string) {
-	l.Rows = NewWriter(ctx, l.runner, sql, l.target, Target{Current: func(ctx context.Context, tx *txn.Tx) (*catalog.Table, error) {
-		return l.target, catalog.HoldLoad(ctx, tx, l.target)
-	}})
+	l.Rows = NewWriter(ctx, l.runner, sql, l.target, Target{Hold: func(ctx context.Context, tx *txn.Tx) error { return catalog.HoldLoad(ctx, tx, l.target) }})
 }
 
 // Publish waits for the writes, and makes all rows visible at once. Rows that other transactions have written to the table meanwhile

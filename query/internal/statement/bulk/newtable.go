@@ -8,9 +8,9 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// CREATE TABLE AS and REFRESH MATERIALIZED VIEW fill a table that only their own transaction sees. They cannot load rows under its ID,
-// because a rollback frees that for the next table. So they reserve another ID, load the rows there, and
-// give the table this ID in their transaction. The load is renewed until that commits, and expires like any other if it does not.
+// CREATE TABLE AS, REFRESH MATERIALIZED VIEW and COPY WITH (FREEZE) fill a table that only their own transaction sees. They cannot load
+// rows under its ID, because a rollback frees that for the next table. So they reserve another ID, load the rows there, and give the table
+// this ID in their transaction. The load is renewed until that commits, and expires like any other if it does not.
 
 // An Inserter loads the rows of an INSERT. If it returns false and no error, the statement must write them.
 type Inserter func(ctx context.Context, t *catalog.Table, rows Source) (isLoaded bool, err error)
@@ -22,10 +22,8 @@ type NewTableLoad struct {
 	schema *catalog.Schema
 }
 
-// LoadNew writes rows under a table ID from catalog.Schema.ReserveID. It then makes them the rows of t, a table of schema that tx has
-// created or truncated and not written to. tx sees them from then on. The caller must pass the load to
-// Pending.KeepNew, or call Abandon.
-func LoadNew(ctx context.Context, r *runner.Runner, sql string, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, id uint32, rows Source) (_ *NewTableLoad, err error) {
+// BeginNew begins a load of t under a table ID from catalog.Schema.ReserveID. The caller must call Attach or Abandon.
+func BeginNew(ctx context.Context, r *runner.Runner, sql string, t *catalog.Table, id uint32) (*Load, error) {
 	target, err := t.WithID(id)
 	if err == nil {
 		err = r.Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) error { return catalog.ExtendLoad(tx, target, tx.At().Time().Add(loadAge)) })
@@ -33,26 +31,46 @@ func LoadNew(ctx context.Context, r *runner.Runner, sql string, tx *txn.Tx, sche
 	if err != nil {
 		return nil, runner.ErrOfPreparation(ctx, err)
 	}
-	l, done := &Load{runner: r, target: target}, false
+	l := &Load{runner: r, target: target}
 	l.start(ctx, sql)
-	defer func() {
-		if !done { // also after a panic, which ends only the statement
-			_ = l.Abandon(ctx) // the statement has an error already
-		}
-	}()
-	if err = rows(l.Rows); err == nil {
-		err = l.Rows.Finish()
+	return l, nil
+}
+
+// Attach waits for the writes of a load of BeginNew, and makes its rows those of the table. tx sees them from then on. edit returns a
+// schema in which tx has created or truncated the table, and not written to it. The caller must pass the result to Pending.KeepNew, or
+// call Abandon.
+func (l *Load) Attach(ctx context.Context, tx *txn.Tx, edit func() (*catalog.Schema, error)) (*NewTableLoad, error) {
+	if err := l.Rows.Finish(); err != nil {
+		return nil, err
 	}
+	if err := advanceSnapshot(ctx, l.runner, tx); err != nil {
+		return nil, err
+	}
+	schema, err := edit()
 	if err == nil {
-		err = advanceSnapshot(ctx, r, tx)
+		err = schema.AttachLoad(tx, l.target)
 	}
-	if err == nil {
-		err = schema.AttachLoad(tx, target)
-	}
-	if done = err == nil; !done {
+	if err != nil {
 		return nil, err
 	}
 	return &NewTableLoad{l, tx, schema}, nil
+}
+
+// LoadNew is BeginNew and Attach for the rows of an INSERT.
+func LoadNew(ctx context.Context, r *runner.Runner, sql string, tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, id uint32, rows Source) (attached *NewTableLoad, err error) {
+	l, err := BeginNew(ctx, r, sql, t, id)
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if attached == nil { // also after a panic, which ends only the statement
+			_ = l.Abandon(ctx) // the statement has an error already
+		}
+	}()
+	if err := rows(l.Rows); err != nil {
+		return nil, err
+	}
+	return l.Attach(ctx, tx, func() (*catalog.Schema, error) { return schema, nil })
 }
 
 // advanceSnapshot makes a transaction see all that this node has committed. Above READ COMMITTED it fails if one of its reads has changed.

@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -13,16 +14,18 @@ import (
 // itself writes the loaded rows. The zero value is empty.
 type Pending struct {
 	list     []*Load
-	newTable *NewTableLoad // may be nil
+	attached []*NewTableLoad
 }
 
-// KeepNew keeps the load of a table that the transaction has created. A transaction has at most one.
-func (p *Pending) KeepNew(l *NewTableLoad) { p.newTable = l }
+// KeepNew keeps the load of a table that the transaction has created or truncated.
+func (p *Pending) KeepNew(l *NewTableLoad) { p.attached = append(p.attached, l) }
 
-// AbandonNew undoes KeepNew, and removes the rows of the load unless they have become visible.
+// AbandonNew undoes the last KeepNew, and removes the rows of its load unless they have become visible.
 func (p *Pending) AbandonNew(ctx context.Context) {
-	p.newTable.Abandon(ctx)
-	p.newTable = nil
+	if n := len(p.attached); n > 0 {
+		p.attached[n-1].Abandon(ctx)
+		p.attached = slices.Delete(p.attached, n-1, n)
+	}
 }
 
 // IsEmpty reports whether there are no loads that the transaction does not see.
@@ -52,8 +55,8 @@ func (p *Pending) Keep(l *Load) error {
 // Publish makes the rows of all loads visible at once. If they cannot be published as they are, they remain for WriteIn. reads is the
 // transaction if it has read tables, and otherwise nil.
 func (p *Pending) Publish(ctx context.Context, reads *txn.Tx) error {
-	if p.newTable != nil {
-		if err := p.newTable.prepareCommit(ctx); err != nil {
+	for _, l := range p.attached {
+		if err := l.prepareCommit(ctx); err != nil {
 			return err
 		}
 	}
@@ -84,7 +87,9 @@ func (p *Pending) WriteIn(ctx context.Context, tx *txn.Tx) error {
 
 // Abandon removes the rows of all loads that have not become visible. The transaction must have ended.
 func (p *Pending) Abandon(ctx context.Context) {
-	p.AbandonNew(ctx)
+	for len(p.attached) > 0 {
+		p.AbandonNew(ctx)
+	}
 	if p.IsEmpty() {
 		return
 	}

@@ -65,7 +65,7 @@ func (w *BlockWriter) Abort() error {
 	return w.work.wait()
 }
 
-// A Writer writes new rows of a table in transactions of their own. It is for one goroutine.
+// A Writer writes new rows of a table in transactions of their own, under a table ID that no query reads. It is for one goroutine.
 type Writer struct {
 	*BlockWriter
 	runner *runner.Runner
@@ -81,10 +81,8 @@ type Writer struct {
 // A Target describes how the transactions of a Writer run.
 type Target struct {
 	Options txn.TxOptions
-	// Current returns the table in each transaction, and makes its commit fail if the table is not to be written any more.
-	Current func(ctx context.Context, tx *txn.Tx) (*catalog.Table, error)
-	// Visible is true if other transactions read the table during the load, so a row and its index entries must commit together.
-	Visible bool
+	// Hold makes the commit of each transaction fail if the table is not to be written any more.
+	Hold func(ctx context.Context, tx *txn.Tx) error
 	// Moves is true if the rows come from another table, and may be passed to AddEncoded. The writer then collects no statistics.
 	Moves bool
 }
@@ -153,12 +151,7 @@ func (w *Writer) addIndexEntries(t *catalog.Table, values []value.Value) {
 // Write queues a batch of rows and their index entries for writing, which only Finish completes. It does not keep the rows. Their hidden
 // row IDs must be set, and their constraints checked, apart from unique keys.
 func (w *Writer) Write(rows [][]value.Value) error {
-	write := func() error {
-		if w.Visible && len(w.table.Indexes) > 0 {
-			return w.writeRowsAsync(rows)
-		}
-		return w.sortRows(rows)
-	}
+	write := func() error { return w.sortRows(rows) }
 	if len(rows) > 0 && !fitsSample(rows[0], w.runner.SortBytes) {
 		w.statistics = nil // a load must not need much more memory for an ANALYZE that may never come
 	}
@@ -184,7 +177,7 @@ func (w *Writer) sortRows(rows [][]value.Value) error {
 	for i, values := range rows {
 		var references rowwriter.LargeValues
 		if len(t.AttachedColumns(values)) > 0 {
-			if w.Visible || len(t.LargeColumns(values)) > 0 { // a block can end between a row and its attachments
+			if len(t.LargeColumns(values)) > 0 {
 				large = append(large, values)
 				continue
 			}
@@ -233,29 +226,25 @@ func (w *Writer) withComputed(rows [][]value.Value) (full [][]value.Value, failu
 func (w *Writer) writeRowsAsync(rows [][]value.Value) error {
 	rows = rowwriter.RowsWithCapacity(w.table, rows, 0)
 	return w.work.start(func(ctx context.Context) error {
-		return w.run(ctx, func(tx *txn.Tx, t *catalog.Table) (int, error) {
-			return len(rows), w.rows.PutRows(ctx, tx, t, rows)
+		return w.run(ctx, func(tx *txn.Tx) (int, error) {
+			return len(rows), w.rows.PutRows(ctx, tx, w.table, rows)
 		})
 	})
 }
 
-// run runs fn in a transaction, with the current table. fn returns how many rows it writes, without index entries.
-func (w *Writer) run(ctx context.Context, fn func(tx *txn.Tx, t *catalog.Table) (rows int, err error)) error {
+// run runs fn in a transaction. fn returns how many rows it writes, without index entries.
+func (w *Writer) run(ctx context.Context, fn func(tx *txn.Tx) (rows int, err error)) error {
 	var written runner.Fingerprint
 	err := w.runner.Run(ctx, w.Options, func(tx *txn.Tx) error {
-		t, err := w.Current(ctx, tx)
-		if err != nil {
+		if err := w.Hold(ctx, tx); err != nil {
 			return err
 		}
-		rows, err := fn(tx, t)
+		rows, err := fn(tx)
 		written = runner.FingerprintOf(tx.ID().Key, rows)
 		return err
 	})
 	if err == nil {
 		w.fingerprint.Add(uint64(written))
-	}
-	if w.Visible {
-		return err
 	}
 	return runner.ErrOfPreparation(ctx, err)
 }
@@ -266,17 +255,15 @@ func (w *Writer) writeBlock(ctx context.Context, block []txn.Row) error {
 		return errDuplicateEntry(w.table, block[i])
 	}
 	for n := 0; len(block) > 0; block = block[n:] {
-		err := w.run(ctx, func(tx *txn.Tx, t *catalog.Table) (rows int, err error) {
-			if n = 0; w.isUnchanged(t) {
-				n, err = tx.Fill(block)
-			}
+		err := w.run(ctx, func(tx *txn.Tx) (rows int, err error) {
+			n, err = tx.Fill(block)
 			return w.countRows(block[:n]), err
 		})
 		var aborted *txn.AbortedError
 		if errors.As(err, &aborted) && aborted.Reason == txn.Occupied || err == nil && n == 0 {
 			n = min(len(block), rowwriter.RowsPerWrite)
-			err = w.run(ctx, func(tx *txn.Tx, t *catalog.Table) (int, error) {
-				return w.countRows(block[:n]), w.putPairs(ctx, tx, t, block[:n])
+			err = w.run(ctx, func(tx *txn.Tx) (int, error) {
+				return w.countRows(block[:n]), w.putPairs(ctx, tx, block[:n])
 			})
 		}
 		if err != nil {
@@ -296,25 +283,8 @@ func (w *Writer) countRows(pairs []txn.Row) (n int) {
 	return n
 }
 
-// isUnchanged reports whether t still has the definition of w.table, by which the rows were encoded. A visible table
-// can get an index or a constraint meanwhile.
-func (w *Writer) isUnchanged(t *catalog.Table) bool {
-	return t == w.table || catalog.SameDefinition(t, w.table)
-}
-
-// putPairs writes key-value pairs one by one, and fails at a key that exists. If the table has changed, it writes them
-// as rows of t.
-func (w *Writer) putPairs(ctx context.Context, tx *txn.Tx, t *catalog.Table, pairs []txn.Row) error {
-	if !w.isUnchanged(t) { // all pairs are rows: see Write
-		rows := make([][]value.Value, len(pairs))
-		for i, r := range pairs {
-			var err error
-			if rows[i], err = rowwriter.DecodeRow(ctx, tx, w.table, r.Key, string(r.Value)); err != nil {
-				return err
-			}
-		}
-		return w.rows.PutRows(ctx, tx, t, rows)
-	}
+// putPairs writes key-value pairs one by one, and fails at a key that exists.
+func (w *Writer) putPairs(ctx context.Context, tx *txn.Tx, pairs []txn.Row) error {
 	keys := make([]string, 0, len(pairs))
 	for i := range pairs {
 		if !mvcc.IsAttachment(pairs[i].Key) {
@@ -331,7 +301,7 @@ func (w *Writer) putPairs(ctx context.Context, tx *txn.Tx, t *catalog.Table, pai
 			_, found, err = tx.Get(ctx, r.Key)
 		}
 		if found {
-			return errDuplicateEntry(t, r)
+			return errDuplicateEntry(w.table, r)
 		}
 		if err == nil {
 			err = tx.Put(r.Key, r.Value)

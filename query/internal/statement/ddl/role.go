@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
+	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -116,7 +117,11 @@ func errRoleExists(name string) error {
 // transaction has changed them before, nil if it has not. The caller sends the notices after the last try.
 func (ch *Change) ChangeRoles(ctx context.Context, tx *txn.Tx, own *catalog.Roles) (*catalog.Roles, error) {
 	ch.notices = nil
-	roles, err := catalog.LockRoles(ctx, tx)
+	var roles *catalog.Roles
+	err := lockwait.Await(ctx, func(ctx context.Context) (err error) {
+		roles, err = catalog.LockRoles(ctx, tx)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -35,9 +35,9 @@ func (ch *Change) copyRows(ctx context.Context, old, target *catalog.Table) erro
 	w := bulk.NewWriter(ctx, ch.Runner, ch.sql, unconstrained, bulk.Target{
 		Options: txn.TxOptions{Level: txn.Serializable, Set: true},
 		Moves:   true,
-		Current: func(ctx context.Context, tx *txn.Tx) (*catalog.Table, error) {
+		Hold: func(ctx context.Context, tx *txn.Tx) error {
 			_, err := ch.movingTable(ctx, tx, target) // otherwise the copies would never be removed
-			return unconstrained, err
+			return err
 		},
 	})
 	batches := make(chan []txn.Row, 1)

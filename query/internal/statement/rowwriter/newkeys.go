@@ -27,17 +27,16 @@ const maxLockedInserts = 1 << 14
 
 // checkNewKeys finds out which keys of new rows are free, with one request per shard. It returns a store for putEntries. At
 // READ COMMITTED, and with lock_timeout, it locks the keys: it waits for a transaction that has inserted the same key.
-// Beyond maxLockedInserts it locks none.
+// Beyond maxLockedInserts it locks none, and waits only under lock_timeout, which does not limit the waits of the commit.
 func checkNewKeys(ctx context.Context, tx *txn.Tx, t *catalog.Table, keys []string) (rowStore, error) {
 	if len(keys) == 0 {
 		return tx, nil
 	}
-	if !tx.PerStatement() && lockwait.HasTimeout(ctx) && len(keys) <= maxLockedInserts && !hasHiddenKey(t) {
-		if err := lockwait.LockAll(ctx, tx, keys, lock.Exclusive); err != nil {
+	mayLock := tx.Locks()+len(keys) <= maxLockedInserts
+	if !tx.PerStatement() || !mayLock {
+		if err := awaitInserters(ctx, tx, t, keys, mayLock); err != nil {
 			return nil, err
 		}
-	}
-	if !tx.PerStatement() || tx.Locks()+len(keys) > maxLockedInserts {
 		return tx, tx.PrefetchAbsent(ctx, keys)
 	}
 	var ids, named []string
@@ -55,10 +54,27 @@ func checkNewKeys(ctx context.Context, tx *txn.Tx, t *catalog.Table, keys []stri
 	return lockedStore{tx, taken}, err
 }
 
+// awaitInserters waits under lock_timeout, if there is one, for the transactions that insert the same keys.
+func awaitInserters(ctx context.Context, tx *txn.Tx, t *catalog.Table, keys []string, mayLock bool) error {
+	switch {
+	case !lockwait.HasTimeout(ctx) || (hasHiddenKey(t) && !slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return x.Unique })):
+		return nil
+	case mayLock:
+		return lockwait.LockAll(ctx, tx, keys, lock.Exclusive)
+	}
+	return lockwait.Await(ctx, func(ctx context.Context) error {
+		_, err := tx.AwaitWriters(ctx, keys)
+		return err
+	})
+}
+
 // lockNew is txn.Tx.LockNew for keys of a table. If a row was deleted since the snapshot, so were its entries, which the new row may have
 // too. That is no conflict: entries that are not unique follow from their row.
 func lockNew(ctx context.Context, tx *txn.Tx, t *catalog.Table, keys []string) (taken map[string]bool, err error) {
-	taken, err = tx.LockNew(ctx, keys)
+	err = lockwait.Await(ctx, func(ctx context.Context) (err error) {
+		taken, err = tx.LockNew(ctx, keys)
+		return err
+	})
 	if len(t.Indexes) == 0 || !slices.ContainsFunc(keys, func(key string) bool { return !taken[key] && tx.HasLockedLater(key) }) {
 		return taken, err
 	}
