@@ -118,3 +118,15 @@ func TestRestoredTableIsNoMoreOpen(t *testing.T) {
 		require.Equal(t, "0", ask(t, to, "set role reader", "select count(*) from notes"))
 	})
 }
+
+// A restore of the cluster replaces the catalog, and must not take objects with it.
+func TestRestoreSparesObjectsWithoutRows(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		dir, e := backUp(t, boot(t, 1, 1)[0]), boot(t, 1, 1)[0]
+		for object, definition := range map[string]string{"sequence s": "", "function f()": "returns int return 1", "type m": "as enum ('a')"} {
+			ask(t, e, "create "+object+" "+definition)
+			require.ErrorContains(t, restoreInto(t, e, dir, backup.RestoreOptions{}), "empty cluster", object)
+			ask(t, e, "drop "+object)
+		}
+	})
+}

@@ -53,8 +53,8 @@ func (b Backup) get(key string) []byte {
 	return nil
 }
 
-// checkClusterEmpty returns the cluster's directory. It fails if the cluster has tables, or databases that the backup
-// does not have. It aborts the open transactions that have created tables.
+// checkClusterEmpty returns the cluster's directory. It fails if the cluster has tables, sequences, functions or types, or databases that
+// the backup does not have. It aborts the open transactions that have created tables.
 func (b Backup) checkClusterEmpty(ctx context.Context, tx *txn.Tx) (*Directory, error) {
 	d, err := LoadDirectory(ctx, tx, nil)
 	if err != nil {
@@ -76,6 +76,15 @@ func (b Backup) checkClusterEmpty(ctx context.Context, tx *txn.Tx) (*Directory, 
 		if tables := s.TablesByName(nil); len(tables) > 0 {
 			return nil, sqlstate.New(sqlstate.ObjectInUse, "the cluster has table %q in database %q: a backup of all databases can only be restored into an empty cluster",
 				tables[0].Name, db.Name).With("", hint)
+		}
+		for _, kind := range []string{sequenceObjects, functionObjects, typeObjects} {
+			prefix := db.Root().prefix + kind
+			if rows, err := tx.Scan(ctx, prefix, prefix+"\xff", 1); err != nil {
+				return nil, err
+			} else if len(rows) > 0 {
+				return nil, sqlstate.New(sqlstate.ObjectInUse, "database %q has sequences, functions or types: a backup of all databases can only be restored into an empty cluster",
+					db.Name).With("", hint)
+			}
 		}
 		tokens, err := db.Root().PrivateTokens(ctx, tx)
 		if err == nil && len(tokens) > 0 {

@@ -43,6 +43,7 @@ var (
 	Curves        = Kind{"table of scale", regexp.MustCompile(`^### .*\n\n\| .*\n\|--:\|`)}
 	JUnit         = Kind{"JUnit report", regexp.MustCompile(`^<\?xml[^>]*>\s*<testsuites`)}
 	Prometheus    = Kind{"list of Prometheus metrics", regexp.MustCompile(`^# (HELP|TYPE) `)}
+	FlameGraph    = Kind{"flame graph", regexp.MustCompile(`<svg [^>]*class="flamegraph"`)}
 	Journal       = Kind{"journal", regexp.MustCompile(`^\{("|$)`)}
 )
 

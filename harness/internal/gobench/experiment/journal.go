@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"iter"
 	"maps"
 	"os"
@@ -75,7 +76,12 @@ func PrepareOut(dir string) error {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
-	return wholefile.CheckDirectory("--out", dir, gateFiles)
+	files := maps.Clone(gateFiles)
+	graphs, err := fs.Glob(os.DirFS(dir), "flame-[0-9]*-*.svg")
+	for _, name := range graphs {
+		files[name] = wholefile.FlameGraph
+	}
+	return errors.Join(err, wholefile.CheckDirectory("--out", dir, files))
 }
 
 // openJournal opens or creates the journal of a gate. It returns an error for the journal of a gate with
