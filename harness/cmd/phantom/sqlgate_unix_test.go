@@ -168,8 +168,8 @@ func TestGateLeavesNoSnapshotInTheSessionOfATool(t *testing.T) {
 	t.Parallel()
 	at := postgres.Need(t).Address()
 	mustRunSQL(t, "create table orders (n int); create table changes (n int)", at)
-	const tool = `psql {url} -Xc begin -c 'lock changes' -c '\! psql {url} -Xc "set lock_timeout = 20000" -c "create index concurrently on orders (n)"' -c commit`
-	out, errs, status := phantom(t, clitest.NoGo, "versus", scriptFile(t, "a.sql", "select n from orders;"), at, "--migrate", tool, "--migrate-unconfined")
+	const tool = `psql "$URL" -Xc begin -c 'lock changes' -c '\! psql "$URL" -Xc "set lock_timeout = 20000" -c "create index concurrently on orders (n)"' -c commit`
+	out, errs, status := phantom(t, clitest.NoGo, "versus", scriptFile(t, "a.sql", "select n from orders;"), at, "--migrate", tool, "--migrate-env", "URL", "--migrate-unconfined")
 	require.Equal(t, cli.StatusOK, status, out+errs)
 	require.Contains(t, out, "index:orders.orders_n_idx (added)")
 }

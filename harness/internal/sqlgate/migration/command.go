@@ -69,12 +69,12 @@ func (c *Command) Check() error {
 		return errors.New("--migrate: say where the copy's address goes: expected a variable such as --migrate-env DATABASE_URL, or placeholders: " +
 			"{url}, or {jdbc} and {password}, or {host}, {port} and {password}")
 	}
-	return c.checkConfinement()
+	return errors.Join(c.checkArguments(), c.checkConfinement())
 }
 
 // Apply runs the command once. Only its exit status tells whether it has failed, since tools expect some of their errors.
 func (c *Command) Apply(ctx context.Context, copied *pgconn.Config, observe Observer) error {
-	p, err := startProxy(ctx, copied, c.Withheld, &c.steps, observe)
+	p, err := c.startProxy(ctx, copied, observe)
 	if err != nil {
 		return err
 	}

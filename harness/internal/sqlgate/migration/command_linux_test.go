@@ -29,7 +29,7 @@ func TestAddressInAFileDoesNotReachTheSource(t *testing.T) {
 	copied := source.Copy()
 	copied.Database = "copied"
 	// The server has only a Unix socket. A proxy gives it a TCP port, as a pooler would.
-	pooler, err := startProxy(ctx, source, nil, &stepTable{}, func(_ context.Context, _ *pgconn.PgConn, _ Step, run func() error) error { return run() })
+	pooler, err := new(Command).startProxy(ctx, source, func(_ context.Context, _ *pgconn.PgConn, _ Step, run func() error) error { return run() })
 	require.NoError(t, err)
 	defer pooler.stop()
 	url := pooler.address.expand("{url}")
@@ -64,4 +64,26 @@ func TestAddressInAFileDoesNotReachTheSource(t *testing.T) {
 	isChanged, err = apply(". ./.env; " + psql + `"$DIRECT_URL"; psql $URL -Xc 'select 1'`)
 	require.ErrorContains(t, err, "may be your database (DIRECT_URL has that port)")
 	require.False(t, isChanged)
+}
+
+// Another account that has read the password in the list of processes does not reach the copy.
+func TestProxyAdmitsOnlyItsOwnAccount(t *testing.T) {
+	slowtest.Mark(t)
+	if os.Geteuid() != 0 {
+		t.Skip("only root can act as another account")
+	}
+	copied, err := sqladdress.Parse(postgres.Need(t).Address())
+	require.NoError(t, err)
+	const psql = "setpriv --reuid=65534 psql -Xc 'select 1' "
+	for _, c := range []struct {
+		line                     string
+		isUnconfined, isAdmitted bool
+	}{{psql + "{url}", false, false}, {psql + "{url}", true, false}, {psql + "$URL", false, false}, {psql + "$URL", true, true}} {
+		err := (&Command{Line: c.line, Variables: []string{"URL"}, IsUnconfined: c.isUnconfined, Show: func(line string) { t.Log(line) }}).Apply(t.Context(), copied, intrude)
+		if c.isAdmitted {
+			require.NoError(t, err)
+		} else {
+			require.ErrorContains(t, err, "another account has the password", "%+v", c)
+		}
+	}
 }

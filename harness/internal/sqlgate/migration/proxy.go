@@ -26,12 +26,13 @@ import (
 type proxy struct {
 	address proxyAddress
 	// databases are the names that mean the copy. A tool may have the source's name in its files.
-	databases []string
-	copied    *pgconn.Config
-	steps     *stepTable
-	observe   Observer
-	cancel    context.CancelFunc
-	running   sync.WaitGroup
+	databases     []string
+	checksAccount bool
+	copied        *pgconn.Config
+	steps         *stepTable
+	observe       Observer
+	cancel        context.CancelFunc
+	running       sync.WaitGroup
 
 	mu       sync.Mutex                // guards the rest
 	sessions map[string]*pgconn.PgConn // by the key that cancels their statements
@@ -53,15 +54,16 @@ const (
 
 var plainName = regexp.MustCompile(`^\w[\w.-]*$`)
 
-func startProxy(ctx context.Context, copied *pgconn.Config, sources []*pgconn.Config, steps *stepTable, observe Observer) (*proxy, error) {
+func (c *Command) startProxy(ctx context.Context, copied *pgconn.Config, observe Observer) (*proxy, error) {
 	listener, err := net.Listen("tcp", proxyHost+":0")
 	if err != nil {
 		return nil, fmt.Errorf("--migrate: starting the proxy: %w", err)
 	}
 	plain := func(name string) string { return cmp.Or(plainName.FindString(name), "phantom") }
 	address := proxyAddress{strconv.Itoa(listener.Addr().(*net.TCPAddr).Port), plain(copied.User), rand.Text(), plain(copied.Database)}
-	p := &proxy{address: address, databases: []string{address.database}, copied: copied, steps: steps, observe: observe, sessions: map[string]*pgconn.PgConn{}}
-	for _, source := range sources {
+	p := &proxy{address: address, databases: []string{address.database}, copied: copied, steps: &c.steps, observe: observe, sessions: map[string]*pgconn.PgConn{}}
+	p.checksAccount = c.admitsOnlyOwnAccount()
+	for _, source := range c.Withheld {
 		p.databases = append(p.databases, cmp.Or(source.Database, source.User))
 	}
 	ctx, p.cancel = context.WithCancel(ctx)
@@ -177,6 +179,9 @@ func (p *proxy) authenticate(client *proxyClient, startup *pgproto3.StartupMessa
 	answer, ok := client.receive().(*pgproto3.PasswordMessage)
 	if !ok || subtle.ConstantTimeCompare([]byte(answer.Password), []byte(p.address.password)) != 1 {
 		return &pgconn.PgError{Code: "28P01", Message: "wrong password for the copy: expected the one in {url} or {password}"}
+	}
+	if p.checksAccount && !isOfOwnAccount(client.socket) {
+		return refuse("a process of another account has the password of the copy: if that is your tool, add --migrate-unconfined, and pass the password only by --migrate-env")
 	}
 	if !slices.Contains(p.databases, database) {
 		return refuse("the command asks for the database %s, which has no copy: expected the one in {url} or {database}", database)

@@ -120,7 +120,7 @@ func TestProxyAnswersAsTheServerDoes(t *testing.T) {
 	address := postgres.Need(t).Address()
 	config, err := sqladdress.Parse(address)
 	require.NoError(t, err)
-	p, err := startProxy(ctx, config, nil, &stepTable{}, intrude)
+	p, err := new(Command).startProxy(ctx, config, intrude)
 	require.NoError(t, err)
 	defer p.stop()
 	connect := func(address string) *pgx.Conn {
