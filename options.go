@@ -1,6 +1,7 @@
 package phantomdb
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -45,8 +46,12 @@ type Options struct {
 
 	// Authority, Certificate and Key are PEM files for mutual TLS between nodes: all three or none. The certificate
 	// determines the IDs of the cluster and the node: see transport.NodeURI. Without them, connections between nodes
-	// are not encrypted, and any process that can reach Listen can join as a node.
+	// are not encrypted, and any process that can reach Listen can join as a node, unless Alone is set.
 	Authority, Certificate, Key string
+	// Alone makes the node refuse all other nodes. Join may then have only its own address. A server with passwords
+	// (pgwire.Options.Password) needs Alone or a Certificate, because a node that joins gets all rows. With either,
+	// Start closes Dir to the accounts outside its group.
+	Alone bool
 
 	// Level is the default isolation level. Default: txn.Serializable.
 	Level txn.Level
@@ -144,6 +149,7 @@ func (o Options) withDefaults() (Options, error) {
 	for _, addr := range o.Join {
 		expect(isAddress(addr), "Join", addr, "addresses such as db1.example.com:7400")
 	}
+	expect(!o.Alone || len(o.otherNodes()) == 0, "Join", o.Join, "no other node, or certificates (--certs): with passwords and without certificates a node runs alone")
 	expect(o.FoundAfter > 0, "FoundAfter", o.FoundAfter, "above 0")
 	expect(!slices.Contains(o.Locality, ""), "Locality", o.Locality, "names that are not empty")
 	files := []string{o.Authority, o.Certificate, o.Key}
@@ -166,6 +172,14 @@ func (o Options) withDefaults() (Options, error) {
 		o.Dir = dir
 	}
 	return o, errors.Join(errs...)
+}
+
+// ownAddress returns the address by which Join names this node.
+func (o *Options) ownAddress() string { return cmp.Or(o.Advertise, o.Listen) }
+
+// otherNodes returns Join without the node's own address.
+func (o *Options) otherNodes() []string {
+	return slices.DeleteFunc(slices.Clone(o.Join), func(addr string) bool { return addr == o.ownAddress() })
 }
 
 // An OptionError reports an invalid option.

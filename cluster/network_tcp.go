@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"fmt"
 	"slices"
 	"sync"
 
+	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 )
@@ -70,4 +72,20 @@ func (e *tcpTransport) Close() error {
 	e.w.transports = slices.DeleteFunc(e.w.transports, func(t *transport.TCP) bool { return t == e.TCP })
 	e.w.mu.Unlock()
 	return e.TCP.Close()
+}
+
+// AdmitsAnyPeer reports whether every process that reaches the node's address can join the cluster, and so read all its data.
+func (n *Node) AdmitsAnyPeer() bool {
+	w, isTCP := n.o.Wire.(*TCP)
+	return isTCP && w.Options.TLS == nil && !w.Options.Alone
+}
+
+// checkAlone returns an error if the node refuses all peers, and its cluster has others. It would wait for them for ever.
+func (n *Node) checkAlone() error {
+	w, isTCP := n.o.Wire.(*TCP)
+	if nodes := atomicptr.Load(&n.view.state).Nodes(); isTCP && w.Options.Alone && len(nodes) > 1 {
+		return fmt.Errorf("cluster: node %d is one of %d nodes, which need certificates if clients need passwords: "+
+			"run phantom cert authority --replaces %s, and see docs/operating/security.md", n.id.Node, len(nodes), n.o.Dir)
+	}
+	return nil
 }

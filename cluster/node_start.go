@@ -79,6 +79,9 @@ func (n *Node) startUp(ctx context.Context) error {
 	if atomicptr.Load(&n.view.state).Removed(n.id.Node) {
 		return n.removedError()
 	}
+	if err := n.checkAlone(); err != nil {
+		return err
+	}
 	if err := n.checkNotRunning(ctx); err != nil {
 		return err
 	}

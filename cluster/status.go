@@ -16,7 +16,8 @@ import (
 )
 
 // A Status is an overview of a cluster for operators: the state of the meta group as one node knows
-// it, and the loads that the nodes report. String formats it as tables.
+// it, and the loads that the nodes report. String formats it as tables. It has no keys, not even the
+// boundaries of shards: they are values of rows, and a Status is shown without a login.
 type Status struct {
 	Cluster uint64        `json:"cluster"`
 	Index   uint64        `json:"index"`  // of the state of the meta group
@@ -50,7 +51,6 @@ type NodeStatus struct {
 // A ShardStatus describes one shard.
 type ShardStatus struct {
 	ID         meta.ShardID     `json:"id"`
-	Span       string           `json:"span"`
 	Generation uint64           `json:"generation"`
 	Members    []string         `json:"members"`
 	Want       int              `json:"want"`               // the number of replicas that it should have
@@ -84,10 +84,7 @@ func (n *Node) Status(ctx context.Context) *Status {
 	work.Wait()
 	shards := map[meta.ShardID]*ShardStatus{}
 	for _, sh := range s.Shards() {
-		at := ShardStatus{ID: sh.ID, Span: sh.Span.String(), Generation: sh.Generation, Want: max(sh.Want, s.Replicas), Unavailable: reasonNoLeader}
-		if sh.ID == meta.MetaShard {
-			at.Span = "meta"
-		}
+		at := ShardStatus{ID: sh.ID, Generation: sh.Generation, Want: max(sh.Want, s.Replicas), Unavailable: reasonNoLeader}
 		for _, m := range sh.Members {
 			at.Members = append(at.Members, m.String())
 			if m.Learner {
@@ -201,13 +198,13 @@ func (st *Status) String() string {
 		}
 		fmt.Fprintf(w, "%d\t%s\t%d\t%s\t%d\t%d\t%.0f\t%.2f\t%.1f\n", n.ID, n.Address, n.Epoch, condition, n.Replicas, n.Leads, n.Ops, n.CPU, float64(n.Bytes)/(1<<20))
 	}
-	fmt.Fprintln(w, "\nSHARD\tSPAN\tGENERATION\tLEADER\tOPS/S\tCPU\tMiB\tLAG\tMEMBERS")
+	fmt.Fprintln(w, "\nSHARD\tGENERATION\tLEADER\tOPS/S\tCPU\tMiB\tLAG\tMEMBERS")
 	for _, sh := range st.Shards {
 		leader := "-"
 		if sh.Leader != 0 {
 			leader = fmt.Sprint(sh.Leader)
 		}
-		fmt.Fprintf(w, "%d\t%s\t%d\t%s\t%.0f\t%.2f\t%.1f\t%d\t%s\n", sh.ID, sh.Span, sh.Generation, leader, sh.Ops, sh.CPU, float64(sh.Bytes)/(1<<20), sh.Lag, strings.Join(sh.Members, " "))
+		fmt.Fprintf(w, "%d\t%d\t%s\t%.0f\t%.2f\t%.1f\t%d\t%s\n", sh.ID, sh.Generation, leader, sh.Ops, sh.CPU, float64(sh.Bytes)/(1<<20), sh.Lag, strings.Join(sh.Members, " "))
 	}
 	_ = w.Flush() // writing to memory does not fail
 	for _, sh := range st.Shards {

@@ -209,6 +209,9 @@ func (s *Session) sharedStateDatabase() string {
 	return s.Client.Database
 }
 
+// AdmitsAnyPeer reports whether any process can join the cluster as a node. No password guards the rows then.
+func (e *Engine) AdmitsAnyPeer() bool { return e.runner.Node.AdmitsAnyPeer() }
+
 // Credentials are what a client is authenticated against.
 type Credentials struct {
 	// Role is the OID of the user's role, for Client.Role. It is 0 for a user without a role.
@@ -266,7 +269,7 @@ func (s *Session) logIn(ctx context.Context) error {
 		return sqlstate.New(sqlstate.InvalidAuthorization, "role %q does not exist", s.Client.User).With("The role was dropped or renamed during the login.", "")
 	case role == nil && s.Client.NeedsRole && s.Client.User != catalog.FirstRoleName:
 		return sqlstate.New(sqlstate.InvalidAuthorization, "role %q does not exist", s.Client.User).
-			With("The node is hardened, and admits only users that have a role.", "Log in as a superuser, such as "+catalog.FirstRoleName+", and run CREATE ROLE.")
+			With("A node with passwords admits only users that have a role.", "Log in as a superuser, such as "+catalog.FirstRoleName+", and run CREATE ROLE.")
 	case role == nil, role.OID == catalog.FirstRole:
 		return nil
 	case !role.Login:

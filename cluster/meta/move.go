@@ -40,10 +40,11 @@ type Move struct {
 	Why      string // the reason, for operators
 }
 
+// String leaves out Key, which has values of a row.
 func (m *Move) String() string {
 	switch m.Kind {
 	case MoveSplit:
-		return fmt.Sprintf("move %d: shard %d: split at %q into %d (%s)", m.ID, m.Shard, m.Key, m.Other, m.Why)
+		return fmt.Sprintf("move %d: shard %d: split into %d (%s)", m.ID, m.Shard, m.Other, m.Why)
 	case MoveMerge:
 		return fmt.Sprintf("move %d: shard %d: merge %d into it (%s)", m.ID, m.Shard, m.Other, m.Why)
 	}

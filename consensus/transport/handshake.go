@@ -46,6 +46,7 @@ const (
 	wrongNode
 	tooManyConns
 	wrongIdentity
+	nodeIsAlone
 )
 
 type hello struct {
@@ -169,6 +170,8 @@ func (w welcome) checkAccepted(h hello) error {
 		return fmt.Errorf("node %d has too many connections", w.node)
 	case v == wrongIdentity:
 		return fmt.Errorf("node %d rejected the certificate: it does not belong to node %d", w.node, h.from)
+	case v == nodeIsAlone:
+		return fmt.Errorf("node %d admits no other node, because it has passwords and no certificate: give all nodes certificates", w.node)
 	case v != handshakeOK:
 		return fmt.Errorf("%w: node %d sent handshake status %d, expected %d", errFormat, w.node, v, handshakeOK)
 	}

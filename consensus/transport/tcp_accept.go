@@ -136,6 +136,9 @@ func (t *TCP) serverHandshake(raw net.Conn, p admission) (net.Conn, hello, error
 		return nil, h, err
 	}
 	v, err := h.validate(t.opts.Cluster, t.id)
+	if err == nil && t.opts.Alone && h.purpose != purposeIdentify {
+		v, err = nodeIsAlone, errAlone
+	}
 	if err == nil && secure != nil && h.purpose != purposeIdentify {
 		if err = t.checkPeerCertificate(secure.ConnectionState(), h.from); err != nil {
 			v, err = wrongIdentity, fmt.Errorf("client claims to be node %d: %w", h.from, err)

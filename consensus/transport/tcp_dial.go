@@ -33,6 +33,8 @@ func (t *TCP) setDeadPeerTimeouts(log *slog.Logger, c net.Conn, use purpose) {
 	}
 }
 
+var errAlone = errors.New("this node runs alone, because without certificates it cannot tell nodes from other processes")
+
 // dial calls connect, and wraps its errors in ErrUnreachable.
 func (t *TCP) dial(ctx context.Context, to NodeID, use purpose) (net.Conn, error) {
 	c, err := t.connect(ctx, to, use)
@@ -45,6 +47,9 @@ func (t *TCP) dial(ctx context.Context, to NodeID, use purpose) (net.Conn, error
 // connect opens a connection to a node for one purpose and does the handshake, within DialTimeout. It registers the
 // connection with trackConn.
 func (t *TCP) connect(ctx context.Context, to NodeID, use purpose) (net.Conn, error) {
+	if t.opts.Alone {
+		return nil, errAlone
+	}
 	addr, err := t.resolve(to)
 	if err != nil {
 		return nil, err

@@ -32,6 +32,8 @@ type TCPOptions struct {
 	// nodes in another way. It must be fast and safe for concurrent use. Default: NodeOfCertificate
 	// with Cluster.
 	Identify func(*x509.Certificate) (NodeID, error)
+	// Alone refuses the connections of all other nodes, and opens none. The node still answers the function Identify.
+	Alone bool
 
 	// MaxFrameBytes bounds a message, request or response. It must be equal on all nodes. Range [64
 	// KiB, 1 GiB]. Default: 64 MiB.

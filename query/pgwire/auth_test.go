@@ -20,6 +20,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
 
@@ -52,10 +53,22 @@ func passwords(t *testing.T) func(string) (pgwire.Secret, bool) {
 	return func(user string) (pgwire.Secret, bool) { return s, user == "ann" }
 }
 
+// withSuperusers creates roles in an engine, without which users with passwords cannot log in.
+func withSuperusers(t *testing.T, e *query.Engine, names ...string) *query.Engine {
+	t.Helper()
+	s := e.Session()
+	defer s.Close(t.Context())
+	for _, name := range names {
+		_, err := s.Run(t.Context(), `create user "`+name+`" superuser`)
+		require.NoError(t, err)
+	}
+	return e
+}
+
 func TestPassword(t *testing.T) {
 	t.Parallel()
 	server, client := certificate(t)
-	s := serve(t, boot(t), pgwire.Options{Password: passwords(t), TLS: server})
+	s := serve(t, withSuperusers(t, boot(t), "ann"), pgwire.Options{Password: passwords(t), TLS: server})
 	for _, x := range []struct {
 		user, password string
 		tls            *tls.Config
@@ -100,7 +113,7 @@ func TestPassword(t *testing.T) {
 func TestChannelBinding(t *testing.T) {
 	t.Parallel()
 	server, _ := certificate(t)
-	s := serve(t, boot(t), pgwire.Options{Password: passwords(t), TLS: server})
+	s := serve(t, withSuperusers(t, boot(t), "ann"), pgwire.Options{Password: passwords(t), TLS: server})
 	ask := func(more string) (string, error) {
 		out, errs, err := s.program(t, "", "psql", "-XAtc", "select 'in'", "host=127.0.0.1 dbname=shop user=ann "+more)
 		return out + errs, err
@@ -189,7 +202,7 @@ func TestRemoteClients(t *testing.T) {
 	require.ErrorIs(t, s.Serve(listen()), pgwire.ErrTrust)
 
 	server, client := certificate(t)
-	s, err = pgwire.New(e, pgwire.Options{Password: passwords(t), TLS: server, Logger: slog.New(slog.DiscardHandler)})
+	s, err = pgwire.New(withSuperusers(t, e, "ann"), pgwire.Options{Password: passwords(t), TLS: server, Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	l, done := listen(), make(chan error)
 	go func() { done <- s.Serve(l) }()
@@ -210,7 +223,7 @@ func TestRemoteClients(t *testing.T) {
 func TestPanicEndsOnlyItsConnection(t *testing.T) {
 	t.Parallel()
 	allow := passwords(t)
-	engine := boot(t)
+	engine := withSuperusers(t, boot(t), "ann")
 	engine.Defects().Logger = slog.New(slog.DiscardHandler)
 	s := serve(t, engine, pgwire.Options{Password: func(user string) (pgwire.Secret, bool) {
 		if user == "eve" {
@@ -234,7 +247,11 @@ func TestPasswordsArePreparedAsByLibpq(t *testing.T) {
 		"\u00b5\U0001f511", "\u00a0\ue000", "\u00b5\u0340", "\u00b5\U0001f130", "\u00b5\x07", "\u00a0\xff", // prohibited, before normalization
 		"\u05d0\u00a0\u05d1", "\u05d0\u00b2", "\u05d0\u00b5\u05d1", "\u05d0\u2122\u05d1", // right to left
 	}
-	s := serve(t, boot(t), pgwire.Options{Password: func(user string) (pgwire.Secret, bool) {
+	var users []string
+	for i := range list {
+		users = append(users, strconv.Itoa(i))
+	}
+	s := serve(t, withSuperusers(t, boot(t), users...), pgwire.Options{Password: func(user string) (pgwire.Secret, bool) {
 		i, err := strconv.Atoi(user)
 		if err != nil {
 			return pgwire.Secret{}, false

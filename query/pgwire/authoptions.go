@@ -29,6 +29,9 @@ func (s *Server) SetAccess(config *tls.Config, password func(user string) (Secre
 	if err != nil {
 		return err
 	}
+	if err := checkPeers(s.e, password); err != nil {
+		return err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for l := range s.listeners {

@@ -32,20 +32,20 @@ func (s *server) logIn(t *testing.T, user, password string) (*pgx.Conn, string) 
 	return nil, e.Code
 }
 
-// Users of the node's own list are superusers until they have a role. From then on the role counts, and its password if it has
+// Users of the node's own list cannot log in until they have a role, except the first superuser. From then on the role counts, and its password if it has
 // one, at once and on all nodes.
 func TestRolesLogIn(t *testing.T) {
 	t.Parallel()
 	w := bootNodes(t, 2, 0, func(*cluster.Options, *txn.Options) {})
 	secret, err := pgwire.NewSecret("of the file")
 	require.NoError(t, err)
-	listed := func(user string) (pgwire.Secret, bool) { return secret, user == "ann" || user == "bob" }
+	listed := func(user string) (pgwire.Secret, bool) { return secret, user == "phantom" || user == "bob" }
 	s, other := serve(t, w.engines[0], pgwire.Options{Password: listed}), serve(t, w.engines[1], pgwire.Options{Password: listed})
-	ann, code := s.logIn(t, "ann", "of the file")
+	first, code := s.logIn(t, "phantom", "of the file")
 	require.Empty(t, code)
 	run := func(sql string) {
 		t.Helper()
-		_, err := ann.Exec(t.Context(), sql)
+		_, err := first.Exec(t.Context(), sql)
 		require.NoError(t, err, sql)
 	}
 	refuse := func(c *pgx.Conn, sql, code, says string) {
@@ -63,20 +63,18 @@ func TestRolesLogIn(t *testing.T) {
 			require.Equal(t, want, code, "%s with %q at server %d", user, password, i)
 		}
 	}
-	bob, code := other.logIn(t, "bob", "of the file")
-	require.Empty(t, code)
+	expect("bob", "of the file", "28000")
 
 	run("create user carl password 'of carl'; create role bob login")
 	expect("carl", "of carl", "")
 	expect("carl", "of the file", "28P01")
 	expect("bob", "of the file", "") // his role has no password
 	expect("dora", "of the file", "28P01")
-	_, err = bob.Exec(t.Context(), "create role temporary") // until he logs in again
-	require.NoError(t, err)
-	bob, _ = other.logIn(t, "bob", "of the file")
+	run("create role temporary")
+	bob, _ := other.logIn(t, "bob", "of the file")
 	refuse(bob, "drop role temporary", "42501", "permission denied to drop role")
-	refuse(ann, "drop role bob", "2BP01", "the --users file lists a user with this name")
-	refuse(ann, "alter role bob rename to bert", "2BP01", "the --users file lists a user with this name")
+	refuse(first, "drop role bob", "2BP01", "the --users file lists a user with this name")
+	refuse(first, "alter role bob rename to bert", "2BP01", "the --users file lists a user with this name")
 
 	run("alter role bob password 'of bob'")
 	expect("bob", "of the file", "28P01")
@@ -170,10 +168,10 @@ func (c *interruptedLogin) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// The name of a client that has the password of a role must not come to mean another role, or a user without one, who is a superuser.
+// The name of a client that has the password of a role must not come to mean another role, or a user without one.
 func TestRoleChangesDuringLogin(t *testing.T) {
 	t.Parallel()
-	s := serve(t, boot(t), pgwire.Options{Password: passwords(t)})
+	s := serve(t, withSuperusers(t, boot(t), "ann"), pgwire.Options{Password: passwords(t)})
 	ann, code := s.logIn(t, "ann", "se cret")
 	require.Empty(t, code)
 	run := func(sql string) { require.NoError(t, ann.PgConn().Exec(t.Context(), sql).Close(), sql) }

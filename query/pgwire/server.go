@@ -24,13 +24,12 @@ type Options struct {
 	// TLS enables TLS, and requires it except on loopback. Default: no TLS.
 	TLS *tls.Config
 	// Password returns the secret of a user, and false for an unknown user. It must be safe for concurrent use.
-	// Default: clients need no password, and all listeners must be on loopback.
+	// A user also needs a role, except the first superuser, phantom. The node must have a certificate, or run alone: see
+	// phantomdb.Options.Alone. Default: clients need no password, and all listeners must be on loopback.
 	Password func(user string) (Secret, bool)
 	// Decoy determines the salts that the server sends for unknown users, so that clients cannot find out which users
 	// exist. It should be the same on all servers with the same users: see the function Decoy. Default: a random one.
 	Decoy Secret
-	// RequiresRoles refuses users that have no role, which are otherwise superusers.
-	RequiresRoles bool
 	// MaxConnections bounds the authenticated clients. Up to three superusers get in beyond it if others have taken all. Default: 10,000.
 	MaxConnections int
 	// IdleTimeout ends connections that are idle outside of a transaction block, or whose client does not read its
@@ -103,6 +102,9 @@ func New(e *query.Engine, o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkPeers(e, o.Password); err != nil {
+		return nil, err
+	}
 	s := &Server{e: e, o: o, listeners: map[net.Listener]bool{}, conns: map[uint32]*conn{}}
 	atomicptr.Store(&s.auth, newAuthOptions(o))
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -157,6 +159,14 @@ func (s *Server) Serve(l net.Listener) error {
 func checkListener(a net.Addr, password func(user string) (Secret, bool)) error {
 	if password == nil && !isLocalAddress(a) {
 		return fmt.Errorf("pgwire: listen on %v: %w", a, ErrTrust)
+	}
+	return nil
+}
+
+// checkPeers returns an error if a process could avoid the passwords by joining the cluster.
+func checkPeers(e *query.Engine, password func(user string) (Secret, bool)) error {
+	if password != nil && e.AdmitsAnyPeer() {
+		return errors.New("pgwire: clients need a password, but any process can join as a node and read all rows: start the node with Options.Certificate, or with Options.Alone")
 	}
 	return nil
 }

@@ -97,7 +97,7 @@ func (c *conn) beginSession(who query.Client) error {
 // clientOf returns the description of the client for the session, from the startup parameters.
 func (c *conn) clientOf(parameters map[string]string) query.Client {
 	client := query.Client{User: parameters["user"], Database: parameters["database"], Backend: c.id, Listed: c, MaxConnections: c.s.o.MaxConnections}
-	client.NeedsRole = c.s.o.RequiresRoles
+	client.NeedsRole = c.auth.password != nil
 	if t, encrypted := c.wire.(*tls.Conn); encrypted {
 		state := t.ConnectionState()
 		client.TLS = &state

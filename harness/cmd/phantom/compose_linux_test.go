@@ -22,7 +22,8 @@ func composeUp(t *testing.T) (*operator, prometheus) {
 	}
 	require.NoError(t, yaml.Unmarshal([]byte(deployed(t, "compose.yaml")), &file))
 	o := newOperator(t)
-	o.run(o.script(1, "containers.md", "Docker Compose", "sh", "docker run -i --rm phantomdb", "phantom", "docker compose up -d", "")[0])
+	o.run(o.script(1, "containers.md", "Docker Compose", "sh", "docker run -i --rm phantomdb", "phantom", "docker compose up -d", "",
+		"docker compose run --rm cert", "phantom cert", "db$i", "127.0.0.1")[0])
 
 	services := []string{"prometheus", "db1", "db2", "db3", "probe"}
 	httpPorts := []string{":9090", ":7480", ":7480", ":7480", ":7490"}
@@ -30,7 +31,7 @@ func composeUp(t *testing.T) (*operator, prometheus) {
 		m := &o.machines[i]
 		return []string{host + ":7400", m.peer, host + ":5432", m.sql, host + httpPorts[i], m.http}
 	}
-	shared := []string{"_interval: 15s", "_interval: 1s", "${PGPASSWORD:?}", "secret", "/run/secrets/", ""}
+	shared := []string{"_interval: 15s", "_interval: 1s", "${PGPASSWORD:?}", "secret", "/run/secrets/", "", "=/certs/", "=certs/"}
 	for i, name := range services {
 		shared = append(shared, addresses(name, i)...)
 	}

@@ -236,16 +236,16 @@ func TestCertificates(t *testing.T) {
 	users := filepath.Join(t.TempDir(), "users")
 	var line, said clitest.Buffer
 	c := &cli.Console{In: strings.NewReader("secret\n"), Out: &line, Err: &said}
-	require.Zero(t, dispatch(t.Context(), c, []string{"user", "app"}), said.String())
+	require.Zero(t, dispatch(t.Context(), c, []string{"user", "phantom"}), said.String())
 	require.NotContains(t, line.String(), "secret")
 	require.NoError(t, os.WriteFile(users, []byte("# who may\n"+line.String()), 0o600))
 
 	at, _ := serving(t, "--certs", node, "--new", "--users", users)
 	trust := "?sslmode=verify-full&sslrootcert=" + filepath.Join(app, "ca.crt")
 	own := "&sslcert=" + filepath.Join(app, "client.crt") + "&sslkey=" + filepath.Join(app, "client.key")
-	out, errs, _ := sqlWith(t, "select 1 as one", "postgres://app:secret@"+at["sql"]+"/"+trust+own)
+	out, errs, _ := sqlWith(t, "select 1 as one", "postgres://phantom:secret@"+at["sql"]+"/"+trust+own)
 	require.Equal(t, "one\n  1\n(1 row)\n", out, errs)
-	_, errs, status = sqlWith(t, "select 1", "postgres://app:wrong@"+at["sql"]+"/"+trust)
+	_, errs, status = sqlWith(t, "select 1", "postgres://phantom:wrong@"+at["sql"]+"/"+trust)
 	require.Equal(t, cli.StatusBadInput, status)
 	require.Contains(t, errs, "28P01")
 

@@ -55,12 +55,12 @@ func TestHangupReadsFilesAgain(t *testing.T) {
 	issue("authority")
 	issue("node", "1", "127.0.0.1")
 	node := filepath.Join(certs, "node1")
-	write(users, userLine(t, "app", "old"))
+	write(users, userLine(t, "phantom", "old"))
 	write(config, "log-level = warn\n")
 	at, log, _ := servingWithLog(t, "--certs", node, "--new", "--users", users, "--config", config)
 
 	connect := func(password string) (state tls.ConnectionState, err error) {
-		c, err := pgx.Connect(t.Context(), fmt.Sprintf("postgres://app:%s@%s/?sslmode=verify-full&sslrootcert=%s", password, at["sql"], filepath.Join(node, "ca.crt")))
+		c, err := pgx.Connect(t.Context(), fmt.Sprintf("postgres://phantom:%s@%s/?sslmode=verify-full&sslrootcert=%s", password, at["sql"], filepath.Join(node, "ca.crt")))
 		if err != nil {
 			return state, err
 		}
@@ -79,7 +79,7 @@ func TestHangupReadsFilesAgain(t *testing.T) {
 	require.Equal(t, serial(t, old), between())
 
 	const again = "reloaded"
-	write(users, userLine(t, "app", "new"))
+	write(users, userLine(t, "phantom", "new"))
 	require.NoError(t, os.RemoveAll(node))
 	issue("node", "1", "127.0.0.1")
 	write(config, "log-level = info\nlease = 5s\nconnections = 20\nmessage-size = 2MiB\n")
@@ -98,7 +98,7 @@ func TestHangupReadsFilesAgain(t *testing.T) {
 	require.NoError(t, err, "the node keeps its configuration")
 
 	// A certificate of another node would have others refuse this one.
-	write(users, userLine(t, "app", "newest"))
+	write(users, userLine(t, "phantom", "newest"))
 	issue("node", "2", "127.0.0.1")
 	require.NoError(t, os.RemoveAll(node))
 	require.NoError(t, os.Rename(filepath.Join(certs, "node2"), node))

@@ -51,8 +51,8 @@ func (b *bed) takeCensus(ctx context.Context) (all []census, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for i, n := range b.Nodes {
-		heap, err1 := nodemetrics.Profile(ctx, n.HTTPAddress(), "heap?gc=1")
-		goroutines, err2 := nodemetrics.Profile(ctx, n.HTTPAddress(), "goroutine")
+		heap, err1 := nodemetrics.Profile(ctx, n.HTTPAddress(), "heap?gc=1", b.Login())
+		goroutines, err2 := nodemetrics.Profile(ctx, n.HTTPAddress(), "goroutine", b.Login())
 		if err := errors.Join(err1, err2); err != nil {
 			return nil, fmt.Errorf("the profiles of node %d: %w", i+1, err)
 		}

@@ -149,7 +149,7 @@ func (b *storageBed) ageRound(ctx context.Context, c ageCase, client *sqlCase, s
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	if series.lastHeap, err = nodemetrics.Profile(ctx, b.Nodes[0].HTTPAddress(), "heap?gc=1"); err != nil { // also updates the live heap
+	if series.lastHeap, err = nodemetrics.Profile(ctx, b.Nodes[0].HTTPAddress(), "heap?gc=1", b.Login()); err != nil { // also updates the live heap
 		return err
 	}
 	held, err := b.scrape(ctx)

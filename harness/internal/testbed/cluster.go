@@ -34,6 +34,7 @@ type Cluster struct {
 	TestFaults bool
 	Nodes      []*Node // node i at i-1
 
+	password  string   // of the first superuser; empty: clients need none
 	keepPorts bool     // a restarted node listens on its previous SQL address
 	network   *network // nil: all nodes are on this machine, and listen on free loopback ports
 }
@@ -126,6 +127,8 @@ func (f *Cluster) placeNode(i int) (flags []string, err error) {
 	listen, relay, sql := m.Advertised, "127.0.0.1:0", "127.0.0.1:0"
 	if f.network != nil {
 		listen, relay, sql = f.port(i, peerPort), f.port(i, peerPort), f.port(i, sqlPort)
+	}
+	if f.password != "" {
 		flags, err = f.writeCredentials(i)
 	}
 	if err == nil && (f.IsRelayed || listen == "") {

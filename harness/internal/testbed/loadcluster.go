@@ -250,7 +250,7 @@ func (c *loadCluster) removeNode(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := admin.RemoveNode(ctx, at, uint64(node), func(string) {}); err != nil {
+	if err := admin.RemoveNode(ctx, at, c.Login(), uint64(node), func(string) {}); err != nil {
 		return err
 	}
 	c.added = slices.Delete(c.added, len(c.added)-1, len(c.added))

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"sync"
@@ -16,16 +15,14 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/node/admin"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/faults"
-	"github.com/phantomdb/phantomdb/query/pgwire"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// A network is what nodes need when other machines can reach them: ports that a firewall can allow, certificates and a password. The key of
+// A network is what nodes need when other machines can reach them: ports that a firewall can allow, and certificates. The key of
 // the authority stays in this process.
 type network struct {
 	firstPort int
 	issue     admin.NodeIssuer
-	password  string
 }
 
 // The ports of a node, from its first one.
@@ -62,7 +59,8 @@ func (f *Cluster) peers() map[string]uint64 {
 
 // openNetwork prepares the cluster for some nodes on several machines, and checks that they can run there.
 func (f *Cluster) openNetwork(ctx context.Context, nodes, firstPort int, clients agent.Hosts) (err error) {
-	f.network = &network{firstPort: firstPort, password: rand.Text()}
+	f.network = &network{firstPort: firstPort}
+	f.password = rand.Text()
 	if f.network.issue, err = admin.NewNodeIssuer(); err != nil {
 		return err
 	}
@@ -144,33 +142,4 @@ func (f *Cluster) checkRoutes(ctx context.Context, hosts agent.Hosts, nodes, whi
 	}
 	dialing.Wait()
 	return errors.Join(errs...)
-}
-
-// writeCredentials gives node i its certificate and the file of users, and returns the flags that name them.
-func (f *Cluster) writeCredentials(i int) (flags []string, err error) {
-	h, dir := f.Host(i), fmt.Sprint("certs", i)
-	certs, err := f.network.issue(uint64(i), h.Address)
-	if err != nil {
-		return nil, err
-	}
-	secret, err := pgwire.NewSecret(f.network.password)
-	if err != nil {
-		return nil, err
-	}
-	files := map[string][]byte{dir + "/users": fmt.Appendln(nil, user, secret)}
-	for name, data := range certs {
-		files[dir+"/"+name] = data
-	}
-	return []string{"--certs", filepath.Join(h.Dir, dir), "--users", filepath.Join(h.Dir, dir, "users")}, h.WriteFiles(context.Background(), files)
-}
-
-// user is the SQL user of all clients.
-const user = "test"
-
-// clientAddress returns the connection URL for a node's SQL address.
-func (f *Cluster) clientAddress(sql string) string {
-	if f.network == nil {
-		return "postgres://" + user + "@" + sql + "/?sslmode=disable"
-	}
-	return "postgres://" + user + ":" + f.network.password + "@" + sql + "/?sslmode=require"
 }

@@ -28,9 +28,9 @@ func TestNodeMetricsProfile(t *testing.T) {
 	mux.HandleFunc("/debug/pprof/", pprof.Index)
 	node := httptest.NewServer(mux)
 	defer node.Close()
-	p, err := nodemetrics.Profile(t.Context(), node.URL, "goroutine")
+	p, err := nodemetrics.Profile(t.Context(), node.URL, "goroutine", nil)
 	require.NoError(t, err)
 	require.NotEmpty(t, p.Sample)
-	_, err = nodemetrics.Profile(t.Context(), node.URL, "missing")
+	_, err = nodemetrics.Profile(t.Context(), node.URL, "missing", nil)
 	require.ErrorContains(t, err, "404")
 }

@@ -1,6 +1,6 @@
 # Three nodes, a probe, Prometheus and Grafana on one machine: see docs/operating/containers.md.
 #
-# It is for trials. The nodes have no certificates, so they trust every process that can reach their network.
+# It is for trials: the nodes share a machine, and a volume with all certificates.
 name: phantomdb
 
 x-phantom: &phantom
@@ -15,7 +15,6 @@ x-node: &node
   environment:
     PHANTOMDB_DATA: /data/node
     PHANTOMDB_LISTEN: 0.0.0.0:7400
-    PHANTOMDB_LISTEN_OPEN: "true"
     PHANTOMDB_JOIN: db1:7400,db2:7400,db3:7400
     PHANTOMDB_USERS: /run/secrets/users
     PHANTOMDB_HARDENED: "true"
@@ -27,21 +26,28 @@ x-node: &node
   stop_grace_period: 60s # longer than --drain
 
 services:
+  cert: # only for docker compose run
+    <<: *phantom
+    profiles: [setup]
+    restart: "no"
+    entrypoint: [/phantom, cert, --certs=/data]
+    volumes: ["certs:/data"]
+
   db1:
     <<: *node
     # --new creates a cluster only if the volume is empty and no other node answers.
-    command: [serve, "--advertise=db1:7400", --new]
-    volumes: ["db1:/data"]
+    command: [serve, "--advertise=db1:7400", --certs=/certs/node1, --new]
+    volumes: ["db1:/data", "certs:/certs:ro"]
     ports: ["127.0.0.1:5432:5432", "127.0.0.1:7480:7480"]
   db2:
     <<: *node
-    command: [serve, "--advertise=db2:7400"]
-    volumes: ["db2:/data"]
+    command: [serve, "--advertise=db2:7400", --certs=/certs/node2]
+    volumes: ["db2:/data", "certs:/certs:ro"]
     ports: ["127.0.0.1:5433:5432", "127.0.0.1:7481:7480"]
   db3:
     <<: *node
-    command: [serve, "--advertise=db3:7400"]
-    volumes: ["db3:/data"]
+    command: [serve, "--advertise=db3:7400", --certs=/certs/node3]
+    volumes: ["db3:/data", "certs:/certs:ro"]
     ports: ["127.0.0.1:5434:5432", "127.0.0.1:7482:7480"]
 
   probe:
@@ -82,6 +88,7 @@ secrets:
     file: ./users
 
 volumes:
+  certs:
   db1:
   db2:
   db3:

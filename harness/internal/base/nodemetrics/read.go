@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 
 	"github.com/google/pprof/profile"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/localhttp"
 )
 
 // Read returns the values of a node's metrics, keyed by name and labels as printed. It returns nil if the node does not
@@ -24,7 +27,7 @@ func ReadOwn(ctx context.Context, address string) map[string]float64 {
 }
 
 func read(ctx context.Context, address, path string) map[string]float64 {
-	body, err := get(ctx, address, path)
+	body, err := get(ctx, address, path, nil)
 	if err != nil {
 		return nil
 	}
@@ -42,9 +45,10 @@ func read(ctx context.Context, address, path string) map[string]float64 {
 // maxProfile bounds the size of a profile, which has some hundred kB.
 const maxProfile = 64 << 20
 
-// Profile returns a profile of package runtime/pprof, such as heap. A node serves profiles only to its own machine.
-func Profile(ctx context.Context, address, name string) (*profile.Profile, error) {
-	body, err := get(ctx, address, "/debug/pprof/"+name)
+// Profile returns a profile of package runtime/pprof, such as heap. A node serves profiles only to its own machine, and with
+// passwords only to a superuser. login may be nil.
+func Profile(ctx context.Context, address, name string, login *url.Userinfo) (*profile.Profile, error) {
+	body, err := get(ctx, address, "/debug/pprof/"+name, login)
 	if err != nil {
 		return nil, err
 	}
@@ -53,13 +57,13 @@ func Profile(ctx context.Context, address, name string) (*profile.Profile, error
 }
 
 // get returns the body of a successful GET request.
-func get(ctx context.Context, address, path string) (io.ReadCloser, error) {
+func get(ctx context.Context, address, path string, login *url.Userinfo) (io.ReadCloser, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+strings.TrimSuffix(strings.TrimPrefix(address, "http://"), "/")+path, nil)
 	if err != nil {
 		return nil, err
 	}
 	r.Close = true // so that no idle connection to a killed node remains
-	answer, err := http.DefaultClient.Do(r)
+	answer, err := localhttp.Do(r, login)
 	if err != nil {
 		return nil, err
 	}

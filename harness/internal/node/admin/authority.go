@@ -21,6 +21,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 )
 
@@ -53,8 +56,8 @@ func newClusterID() uint64 {
 }
 
 // newAuthority returns a certificate authority for a cluster in PEM format.
-func newAuthority(cluster uint64) (cert, key []byte, err error) {
-	template := newCertificate(authorityPrefix+"0x"+strconv.FormatUint(cluster, 16), 3650*24*time.Hour)
+func newAuthority(clusterID uint64) (cert, key []byte, err error) {
+	template := newCertificate(authorityPrefix+"0x"+strconv.FormatUint(clusterID, 16), 3650*24*time.Hour)
 	template.IsCA, template.BasicConstraintsValid, template.KeyUsage = true, true, x509.KeyUsageCertSign|x509.KeyUsageCRLSign
 	return issueCertificate(template, nil, nil)
 }
@@ -79,9 +82,13 @@ func NewNodeIssuer() (NodeIssuer, error) {
 	}, err
 }
 
-// clusterOfAuthority returns the cluster of the ca.crt in a directory, or of that file itself. It needs no key, which may be lost.
+// clusterOfAuthority returns the cluster of the ca.crt in a directory, of that file itself, or of a node's data directory. It needs no
+// key, which may be lost.
 func clusterOfAuthority(path string) (uint64, error) {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		if id, _, _, err := cluster.Owner(vfs.Default, path); id != 0 || err != nil {
+			return id, err
+		}
 		path = filepath.Join(path, "ca.crt")
 	}
 	text, err := os.ReadFile(path)
@@ -105,13 +112,13 @@ func clusterOfAuthority(path string) (uint64, error) {
 
 // makeAuthority writes a certificate authority for the cluster of an earlier one, or for a new cluster if that path is empty.
 func makeAuthority(dir, earlier string) (err error) {
-	cluster := newClusterID()
+	id := newClusterID()
 	if earlier != "" {
-		if cluster, err = clusterOfAuthority(earlier); err != nil {
+		if id, err = clusterOfAuthority(earlier); err != nil {
 			return fmt.Errorf("--replaces: %w", err)
 		}
 	}
-	cert, key, err := newAuthority(cluster)
+	cert, key, err := newAuthority(id)
 	if err != nil {
 		return err
 	}
@@ -137,11 +144,11 @@ func readAuthority(dir string) (*authority, error) {
 // authorityOf takes the cluster ID from the common name of a file's certificate.
 func authorityOf(file string, pair tls.Certificate) (*authority, error) {
 	digits, isOurs := strings.CutPrefix(pair.Leaf.Subject.CommonName, authorityPrefix)
-	cluster, err := strconv.ParseUint(digits, 0, 64)
+	id, err := strconv.ParseUint(digits, 0, 64)
 	if !isOurs || err != nil || !pair.Leaf.IsCA {
 		return nil, fmt.Errorf("%s belongs to %q, expected one created by phantom cert authority", file, pair.Leaf.Subject.CommonName)
 	}
-	return &authority{cluster, pair.Leaf, pair.PrivateKey, encodePEM("CERTIFICATE", pair.Leaf.Raw)}, nil
+	return &authority{id, pair.Leaf, pair.PrivateKey, encodePEM("CERTIFICATE", pair.Leaf.Raw)}, nil
 }
 
 // sign issues a certificate for s that is valid for length. It returns the certificate and its new key in PEM format.

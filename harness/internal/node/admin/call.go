@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
@@ -28,18 +29,14 @@ func checkAdminAddress(address string) error {
 }
 
 // callNode sends a request to the --http address of a node, and decodes the JSON reply into answer.
-func callNode(ctx context.Context, method, address, path string, answer any) error {
+func callNode(ctx context.Context, method, address, path string, login *url.Userinfo, answer any) error {
 	ctx, cancel := context.WithTimeout(ctx, server.AdminTimeout)
 	defer cancel()
 	q, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, nil)
 	if err != nil {
 		return err
 	}
-	a, err := http.DefaultClient.Do(q)
-	if err == nil && a.StatusCode == http.StatusUnauthorized && addCredential(q, address) {
-		_ = a.Body.Close() // it has only the reason
-		a, err = http.DefaultClient.Do(q)
-	}
+	a, err := localhttp.Do(q, login)
 	if err != nil {
 		return explainCallError(address, err)
 	}
@@ -60,16 +57,14 @@ func callNode(ctx context.Context, method, address, path string, answer any) err
 	return nil
 }
 
-// addCredential adds the user and the password of PostgreSQL's variables or password file to a request, and reports whether there are any.
-// HTTP is not encrypted, so they only go to this machine.
-func addCredential(q *http.Request, address string) bool {
+// loginAt returns the user and the password that PostgreSQL's variables or password file have for the host of an address, or nil.
+func loginAt(address string) *url.Userinfo {
 	host, _, _ := net.SplitHostPort(address)
 	config, err := sqladdress.Parse("host=" + host)
-	if err != nil || config.Password == "" || !localhttp.IsLoopback(address) {
-		return false
+	if err != nil {
+		return nil
 	}
-	q.SetBasicAuth(config.User, config.Password)
-	return true
+	return url.UserPassword(config.User, config.Password)
 }
 
 // explainCallError returns the error for a request that got no HTTP response, with the likely cause and the next step.

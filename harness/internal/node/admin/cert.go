@@ -29,6 +29,7 @@ Examples:
   {program} serve --certs certs/node1 --new --data ...
   {program} cert client app                       # certs/app, for sslcert, sslkey and sslrootcert
   {program} cert authority --certs new --replaces certs   # another authority for the same cluster
+  {program} cert authority --replaces /var/lib/phantomdb   # the first one of an existing cluster
 
 The certificate determines the node's number. Number 1 creates the cluster, and the others
 join it in any order. The number of a removed node is never used again. To replace a node
@@ -55,7 +56,7 @@ func runCert(_ context.Context, c *cli.Console, self *cli.Command, args []string
 	fs := flag.NewFlagSet("cert", flag.ContinueOnError)
 	fs.StringVar(&s.dir, "certs", "certs", "`directory` of the certificate authority")
 	fs.IntVar(&s.days, "days", 825, "validity of certificates in `days`; the authority's is valid for ten years")
-	fs.StringVar(&s.replaces, "replaces", "", "`directory` with the ca.crt of a cluster, to create another authority for it")
+	fs.StringVar(&s.replaces, "replaces", "", "`directory` with the ca.crt of a cluster, or with the data of one of its nodes, to create an authority for that cluster")
 	var err error
 	if s.args, err = self.Parse(c, fs, args); err != nil {
 		return cli.StatusOf(err)

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strconv"
 	"time"
 
@@ -24,7 +25,7 @@ the cluster: its process exits with status 0, and its directory cannot be used a
 remaining nodes must be enough for all replicas. A dead node can be removed too.
 
 NODE is the node's number, as shown on the status page. ADDRESS is the --http address of
-another node. Run the command on that node's machine. A node with --hardened needs the
+another node. Run the command on that node's machine. A node with --users needs the
 password of a superuser: set PGUSER and PGPASSWORD.
 
 Examples:
@@ -66,10 +67,10 @@ func runRemove(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 		return cli.StatusBadInput
 	}
 	if *cancel {
-		_, err = requestRemovalStep(ctx, rest[1], node, true)
+		_, err = requestRemovalStep(ctx, rest[1], loginAt(rest[1]), node, true)
 	} else {
 		progress := cli.StartProgress(c, fmt.Sprintf("removing node %d,", node))
-		err = RemoveNode(ctx, rest[1], node, progress.SetText)
+		err = RemoveNode(ctx, rest[1], loginAt(rest[1]), node, progress.SetText)
 		progress.Close()
 	}
 	switch {
@@ -88,9 +89,9 @@ func runRemove(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 }
 
 // RemoveNode asks one node to remove another, and waits until it is removed.
-func RemoveNode(ctx context.Context, address string, node uint64, onProgress func(string)) error {
+func RemoveNode(ctx context.Context, address string, login *url.Userinfo, node uint64, onProgress func(string)) error {
 	for {
-		left, err := requestRemovalStep(ctx, address, node, false)
+		left, err := requestRemovalStep(ctx, address, login, node, false)
 		if err != nil || left == 0 {
 			return err
 		}
@@ -104,8 +105,8 @@ func RemoveNode(ctx context.Context, address string, node uint64, onProgress fun
 }
 
 // requestRemovalStep asks a node for the next step of a removal, or to cancel it.
-func requestRemovalStep(ctx context.Context, address string, node uint64, cancel bool) (left int, err error) {
+func requestRemovalStep(ctx context.Context, address string, login *url.Userinfo, node uint64, cancel bool) (left int, err error) {
 	var r server.Removal
-	err = callNode(ctx, http.MethodPost, address, fmt.Sprintf("/remove?node=%d&cancel=%t", node, cancel), &r)
+	err = callNode(ctx, http.MethodPost, address, fmt.Sprintf("/remove?node=%d&cancel=%t", node, cancel), login, &r)
 	return r.Left, err
 }

@@ -30,7 +30,7 @@ Examples:
   {program} upgrade                     # 127.0.0.1:7480
   {program} upgrade 127.0.0.1:7481 --raise
 
-Run --raise on the machine of the node at ADDRESS. A node with --hardened needs the password
+Run --raise on the machine of the node at ADDRESS. A node with --users needs the password
 of a superuser for that: set PGUSER and PGPASSWORD.
 
 Exit status: 0 if the cluster has the latest format; 1 if the format can be raised, or
@@ -77,7 +77,7 @@ func runUpgrade(ctx context.Context, c *cli.Console, self *cli.Command, args []s
 // RequestUpgrade requests the state of the upgrade from a node. With POST it raises the format.
 func RequestUpgrade(ctx context.Context, method, address string) (*cluster.Upgrade, error) {
 	u := new(cluster.Upgrade)
-	if err := callNode(ctx, method, address, "/upgrade", u); err != nil {
+	if err := callNode(ctx, method, address, "/upgrade", loginAt(address), u); err != nil {
 		return nil, err
 	}
 	return u, nil

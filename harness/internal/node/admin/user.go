@@ -23,7 +23,7 @@ password; otherwise it reads the first line of standard input.
 
 Examples:
 
-  {program} user phantom >> users          # the first superuser
+  {program} user phantom >> users          # the first superuser; others also need a role
   {program} user app < password.txt >> users
   {program} serve --users users --sql 0.0.0.0:5432 ...
 

@@ -35,7 +35,8 @@ func Command() *cli.Command {
 		Summary: "run a node",
 		Help: `Serve runs a node. It stores its data in a directory, and accepts SQL clients (PostgreSQL's
 protocol), HTTP and other nodes. With an empty directory it creates a cluster, or joins one
-with --join. With --certs it only creates a cluster if --new is set.
+with --join. With --certs it only creates a cluster if --new is set. With --users and
+without --certs it admits no other node.
 
 Examples, three nodes on one machine:
 
@@ -83,7 +84,7 @@ type config struct {
 	drain           time.Duration // time limit of a graceful stop
 	faults          bool          // --test-faults: accepts injected disk and clock faults
 	testLoad        bool
-	isHardened      bool
+	hardened        *bool    // nil: not given
 	namesAudience   audience // who sees statements and the names of tables on the status page
 	replicas        int      // cluster setting: replicas of each shard; 0: unchanged
 	level           slog.Level
@@ -166,7 +167,7 @@ func readConfig(c *cli.Console, self *cli.Command, args []string) (*config, erro
 	if s.certs != "" {
 		s.node.Authority, s.node.Certificate, s.node.Key = filepath.Join(s.certs, "ca.crt"), filepath.Join(s.certs, "node.crt"), filepath.Join(s.certs, "node.key")
 	}
-	errs = append(errs, cli.CheckAddress("sql", s.sql, "127.0.0.1:5432"), s.applyHardening(), s.resolveAudience(), s.loadSQLAccess(), cli.CheckHTTP(s.http, s.httpOpen), s.checkListen(), withFlagNames(s.node.Validate()))
+	errs = append(errs, cli.CheckAddress("sql", s.sql, "127.0.0.1:5432"), s.applyHardening(), s.checkAudience(), s.loadSQLAccess(), cli.CheckHTTP(s.http, s.httpOpen), s.checkListen(), withFlagNames(s.node.Validate()))
 	return s, errors.Join(errs...)
 }
 
@@ -181,14 +182,18 @@ func (s *config) newFlagSet() (fs *flag.FlagSet, file, level *string) {
 	fs.Func("join", "`addresses` of one or more nodes of the cluster, separated by commas", cli.List(&s.node.Join))
 	fs.BoolVar(&s.node.New, "new", false, "create a new cluster if the directory is empty, despite --join or --certs; only for the first start of the first node")
 	fs.DurationVar(&s.node.FoundAfter, "found-after", 5*time.Second, "`duration` for which a node with --new looks for an existing cluster at --join before it creates one")
-	fs.BoolVar(&s.listenOpen, "listen-open", false, "accept unauthenticated nodes at --listen, without --certs")
+	fs.BoolVar(&s.listenOpen, "listen-open", false, "accept unauthenticated nodes at --listen, without --certs; not with --users")
 	fs.Func("locality", "`names` of region, zone, rack and so on, the widest first, separated by commas; replicas are spread over them", cli.List(&s.node.Locality))
 	fs.StringVar(&s.certs, "certs", "", "`directory` with the node's certificate, from phantom cert node")
-	fs.StringVar(&s.users, "users", "", "`file` with the SQL users, from phantom user; default: no passwords, and only clients on this machine")
-	fs.BoolVar(&s.isHardened, "hardened", false, "refuse users without a role and databases that do not exist, and require a superuser's password for remove and upgrade; needs --users")
+	fs.StringVar(&s.users, "users", "", "`file` with the SQL users, from phantom user; without --certs the node then runs alone; default: no passwords, and only clients on this machine")
+	fs.BoolFunc("hardened", "refuse to start without --users, which implies this flag", func(text string) error {
+		hardened, err := strconv.ParseBool(text)
+		s.hardened = &hardened
+		return err
+	})
 	fs.StringVar(&s.sql, "sql", "127.0.0.1:5432", "`address` to listen on for SQL clients")
 	fs.StringVar(&s.http, "http", "127.0.0.1:7480", "`address` for /, /healthz, /readyz, /metrics and /debug/pprof, or none")
-	fs.StringVar((*string)(&s.namesAudience), "http-names", "", "`readers` of the status page who see statements and table names: none, local or all (default local; none with --hardened)")
+	fs.StringVar((*string)(&s.namesAudience), "http-names", string(localReaders), "`readers` of the status page who see statements and table names, with --users only after a superuser's login: none, local or all")
 	fs.BoolVar(&s.httpOpen, "http-open", false, "accept --http requests from other machines, without a password")
 	level = fs.String("level", txn.Serializable.String(), "default `isolation` level: read-committed, snapshot, serializable or strict")
 	fs.DurationVar(&s.node.ClockBound, "clock-bound", 250*time.Millisecond, "maximum `duration` by which the clocks of two nodes differ")
@@ -281,7 +286,7 @@ func withFlagNames(err error) error {
 
 // sqlOptions returns the options of the SQL server.
 func (s *config) sqlOptions() pgwire.Options {
-	o := pgwire.Options{TLS: s.tlsConfig, MaxConnections: s.maxConnections, MaxMessageBytes: int(s.maxMessageBytes), RequiresRoles: s.isHardened}
+	o := pgwire.Options{TLS: s.tlsConfig, MaxConnections: s.maxConnections, MaxMessageBytes: int(s.maxMessageBytes)}
 	if s.secrets != nil {
 		o.Password = func(user string) (pgwire.Secret, bool) { secret, ok := s.secrets[user]; return secret, ok }
 		o.Decoy = pgwire.Decoy(s.secrets)

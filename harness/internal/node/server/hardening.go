@@ -14,24 +14,26 @@ import (
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
 
-// applyHardening returns what contradicts --hardened.
+// applyHardening completes a configuration with --users, or returns what contradicts it.
 func (s *config) applyHardening() error {
 	switch {
-	case !s.isHardened:
-		return nil
-	case s.users == "":
+	case s.users == "" && s.hardened != nil && *s.hardened:
 		return errors.New("--hardened needs --users: create the file with phantom user " + catalog.FirstRoleName)
+	case s.users == "":
+		return nil
+	case s.hardened != nil && !*s.hardened:
+		return errors.New("--users implies --hardened: expected no --hardened=false")
+	case s.listenOpen && s.certs == "":
+		return errors.New("with --listen-open any process can join as a node, and read all rows without a password of --users: expected --certs instead")
 	}
+	s.node.Alone = s.certs == ""
 	return nil
 }
 
 // warnOfUsersWithoutRoles logs each listed user that has no role. The roles can only be read with a quorum, so it tries until ctx ends.
 func (n *server) warnOfUsersWithoutRoles(ctx context.Context, users map[string]pgwire.Secret) {
-	warning := "phantom: a user of --users is a superuser, because it has no role: create one with CREATE ROLE, and set --hardened"
-	if n.config.isHardened {
-		warning = "phantom: a user of --users cannot log in, because it has no role: create one as the user " + catalog.FirstRoleName
-	}
-	if _, isListed := users[catalog.FirstRoleName]; n.config.isHardened && !isListed {
+	warning := "phantom: a user of --users cannot log in, because it has no role: create one as the user " + catalog.FirstRoleName
+	if _, isListed := users[catalog.FirstRoleName]; !isListed {
 		warning += ", which the file must list too, or as another superuser"
 	}
 	for names := sorting.Keys(users); len(names) > 0 && ctx.Err() == nil; {
@@ -51,27 +53,34 @@ func (n *server) warnOfUsersWithoutRoles(ctx context.Context, users map[string]p
 // loginTimeout bounds the check of an operator's password.
 const loginTimeout = 10 * time.Second
 
-// superuserOnly guards a handler of a hardened node by the name and the password of a superuser.
+// superuserOnly guards a handler by the name and the password of a superuser, if the node has passwords.
 func (n *server) superuserOnly(h http.HandlerFunc) http.HandlerFunc {
-	if !n.config.isHardened {
-		return h
-	}
 	return func(w http.ResponseWriter, r *http.Request) {
-		user, password, isGiven := r.BasicAuth()
-		if !n.ready.Load() {
-			http.Error(w, "the node is starting or stopping", http.StatusServiceUnavailable)
-			return
-		}
-		err := errors.New("none was given")
-		if isGiven && user != "" {
-			err = n.logInAsSuperuser(r.Context(), user, password)
-		}
-		if err != nil {
+		switch err := n.authorize(r); {
+		case errors.Is(err, errNotServing):
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		case err != nil:
 			w.Header().Set("WWW-Authenticate", `Basic realm="PhantomDB", charset="UTF-8"`)
-			http.Error(w, "the node is hardened, and needs the password of a superuser in PGUSER and PGPASSWORD: "+err.Error(), http.StatusUnauthorized)
-			return
+			http.Error(w, "the node needs the password of a superuser, which phantom takes from PGUSER and PGPASSWORD: "+err.Error(), http.StatusUnauthorized)
+		default:
+			h(w, r)
 		}
-		h(w, r)
+	}
+}
+
+var errNotServing = errors.New("the node is starting or stopping")
+
+// authorize returns nil if the node has no passwords, or if a request has that of a superuser.
+func (n *server) authorize(r *http.Request) error {
+	switch user, password, _ := r.BasicAuth(); {
+	case n.config.users == "":
+		return nil
+	case !n.ready.Load():
+		return errNotServing
+	case user == "":
+		return errors.New("none was given")
+	default:
+		return n.logInAsSuperuser(r.Context(), user, password)
 	}
 }
 

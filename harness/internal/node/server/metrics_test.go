@@ -75,9 +75,9 @@ func TestMetricsPage(t *testing.T) {
 }
 
 // startServer returns a server with a running node, and without SQL and HTTP listeners.
-func startServer(t *testing.T) *server {
+func startServer(t *testing.T, flags ...string) *server {
 	t.Helper()
-	s, err := serveWith(t, nil, "", "--data", t.TempDir(), "--listen", "127.0.0.1:0", "--memory", "256MiB", "--clock-bound", "30ms")
+	s, err := serveWith(t, nil, "", append(flags, "--data", t.TempDir(), "--listen", "127.0.0.1:0", "--memory", "256MiB", "--clock-bound", "30ms")...)
 	require.NoError(t, err)
 	n := &server{config: s, meters: measure.OpenMeters()}
 	t.Cleanup(func() { require.NoError(t, n.meters.Close()) })

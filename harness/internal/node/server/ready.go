@@ -20,7 +20,7 @@ const (
 // readinessError returns the reason why clients should use other nodes, nil if the node is ready.
 func (n *server) readinessError(ctx context.Context) error {
 	if !n.ready.Load() {
-		return errors.New("the node is starting or stopping")
+		return errNotServing
 	}
 	if err := n.node.Participant().CheckClock(); err != nil {
 		return err

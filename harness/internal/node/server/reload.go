@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/localhttp"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
@@ -30,18 +29,14 @@ func (n *server) reloadOn(ctx context.Context, signals <-chan os.Signal) {
 
 // reload reads flags, variables and files again, and applies the settings that can change at run time: users,
 // certificates, drain time and log level. It logs the changed settings that need a restart. It fails, and changes nothing, if
-// --users is gone while SQL still listens at an address other than loopback.
+// --users was added or removed.
 func (n *server) reload() error {
 	s, err := n.config.reread()
 	if err != nil {
 		return err
 	}
-	// SetAccess would refuse this after the certificate has been replaced. The new --sql needs a restart, so the old one counts.
-	if s.users == "" && !localhttp.IsLoopback(n.config.sql) {
-		return fmt.Errorf("the node listens at --sql %s, expected --users until it restarts with a loopback address", n.config.sql)
-	}
-	if s.users == "" && n.config.isHardened {
-		return errors.New("the node is hardened, expected --users until it restarts without --hardened")
+	if (s.users == "") != (n.config.users == "") { // the port for nodes and the pages depend on it too
+		return errors.New("--users was added or removed, which needs a restart: expected --users as at the start")
 	}
 	if err := checkRenewal(n.certificates(), s.expiries, time.Now()); err != nil {
 		return err
@@ -74,7 +69,7 @@ func (s *config) flagsNeedingRestart(other *config) (names []string) {
 	for name, same := range map[string]bool{
 		"sql": s.sql == other.sql, "http": s.http == other.http, "http-open": s.httpOpen == other.httpOpen, "log-json": s.json == other.json,
 		"connections": s.maxConnections == other.maxConnections, "message-size": s.maxMessageBytes == other.maxMessageBytes,
-		"replicas": s.replicas == other.replicas, "hardened": s.isHardened == other.isHardened, "http-names": s.namesAudience == other.namesAudience,
+		"replicas": s.replicas == other.replicas, "http-names": s.namesAudience == other.namesAudience,
 	} {
 		if !same {
 			names = append(names, name)

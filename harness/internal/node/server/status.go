@@ -57,6 +57,8 @@ type Status struct {
 	Account *recentAccount `json:"account,omitempty"`
 	// ShowsNames says that this reader gets the texts of statements and the names of tables.
 	ShowsNames bool `json:"shows_names"`
+	// OffersLogin says that the reader would get them after a login.
+	OffersLogin bool `json:"offers_login"`
 }
 
 // An assessment summarizes the state of the cluster.
@@ -123,7 +125,8 @@ func (n *server) serveStatus(w http.ResponseWriter, r *http.Request) {
 		state, _ := at.View()
 		recent := n.recent.recent(n.readAccount)
 		var relations relationMap
-		s.ShowsNames = n.config.showsNamesTo(r)
+		s.ShowsNames = n.showsNamesTo(r)
+		s.OffersLogin = !s.ShowsNames && n.config.isInAudience(r)
 		if s.ShowsNames {
 			relations = n.relations.current()
 		} else {
@@ -161,7 +164,7 @@ func describeShard(sh *meta.Shard) string {
 	case start == catalog.Home:
 		return "the catalog, and rows of the oldest tables"
 	case start < catalog.Prefix:
-		return sh.Span.String()
+		return "keys outside of tables"
 	}
 	group, bucket := catalog.BucketOfPrefix(start)
 	if end == "" {
@@ -240,7 +243,7 @@ func describeUnavailable(s *cluster.Status, places map[meta.ShardID]string) stri
 	var b strings.Builder
 	list := unavailableShards(s)
 	for _, sh := range list[:min(len(list), maxNamedShards)] {
-		fmt.Fprintf(&b, "Shard %d (%s): %s. ", sh.ID, cmp.Or(places[sh.ID], sh.Span), sh.Unavailable)
+		fmt.Fprintf(&b, "Shard %d (%s): %s. ", sh.ID, cmp.Or(places[sh.ID], "content unknown"), sh.Unavailable)
 	}
 	if more := len(list) - maxNamedShards; more > 0 {
 		fmt.Fprintf(&b, "And %d more. ", more)

@@ -108,16 +108,14 @@ func TestStatusNamesTables(t *testing.T) {
 		require.Eventually(t, func() bool { return n.relations.current() != nil }, time.Minute, 10*time.Millisecond)
 		for _, c := range []struct {
 			flag            audience
-			isHardened      bool
 			from, host, via string
 			sees            bool
 		}{
-			{from: local, host: "localhost", sees: true}, {from: remote, host: "localhost"}, {from: local, host: "rebound.example.com"},
-			{from: local, host: "localhost", via: "1.1 proxy"}, {isHardened: true, from: local, host: "localhost"}, {flag: nobody, from: local, host: "localhost"},
-			{flag: localReaders, isHardened: true, from: local, host: "localhost", sees: true}, {flag: allReaders, from: remote, host: "db1", sees: true},
+			{flag: localReaders, from: local, host: "localhost", sees: true}, {flag: localReaders, from: remote, host: "localhost"},
+			{flag: localReaders, from: local, host: "rebound.example.com"}, {flag: localReaders, from: local, host: "localhost", via: "1.1 proxy"},
+			{flag: nobody, from: local, host: "localhost"}, {flag: allReaders, from: remote, host: "db1", sees: true},
 		} {
-			n.config.namesAudience, n.config.isHardened = c.flag, c.isHardened
-			require.NoError(t, n.config.resolveAudience())
+			n.config.namesAudience = c.flag
 			text, s := get(c.from, c.host, c.via)
 			require.NotEmpty(t, s.Account.Statements)
 			if c.sees {

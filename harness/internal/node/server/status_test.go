@@ -17,12 +17,12 @@ import (
 // The status page and the metrics name the shards that cannot serve, also those that have a leader.
 func TestUnavailableShardsAreNamed(t *testing.T) {
 	s := &cluster.Status{Shards: []cluster.ShardStatus{
-		{ID: 2, Leader: 1}, {ID: 3, Leader: 1, Unavailable: "its leader has no lease"}, {ID: 4, Span: "[a, b)", Unavailable: "no leader"},
+		{ID: 2, Leader: 1}, {ID: 3, Leader: 1, Unavailable: "its leader has no lease"}, {ID: 4, Unavailable: "no leader"},
 	}}
 	verdict := assess(s)
 	require.Equal(t, "missed", verdict.State)
 	require.Equal(t, "2 shards are unavailable.", verdict.Sentence)
-	require.Equal(t, "Shard 3 (the catalog): its leader has no lease. Shard 4 ([a, b)): no leader. ", describeUnavailable(s, map[meta.ShardID]string{3: "the catalog"}))
+	require.Equal(t, "Shard 3 (the catalog): its leader has no lease. Shard 4 (content unknown): no leader. ", describeUnavailable(s, map[meta.ShardID]string{3: "the catalog"}))
 
 	var text strings.Builder
 	e := exposition.NewWriter(&text)
@@ -97,7 +97,7 @@ func TestDescribeShard(t *testing.T) {
 		{at(4, 3), at(5, 0), "rows of group 4, bucket 3 and up"}, {at(4, 0), at(5, 0), "rows of group 4"},
 		{at(4, 0), at(4, 0) + "x", "some rows of group 4"}, {at(4, 0) + "x", at(5, 0), "some rows of group 4"},
 		{at(4, 2), at(7, 0), "rows of group 4 to group 6"}, {at(4, 0) + "x", at(7, 1), "rows of group 4 to group 7"},
-		{at(5, 0), "", "rows of group 5 and all later ones"}, {"\x00", catalog.Home, `["\x00", "\x01")`},
+		{at(5, 0), "", "rows of group 5 and all later ones"}, {"\x00", catalog.Home, "keys outside of tables"},
 	} {
 		require.Equal(t, c.want, describeShard(&meta.Shard{ID: 9, Span: meta.Span{Start: c.start, End: c.end}}))
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"net/url"
 	"strconv"
 	"strings"
 	"sync"
@@ -62,10 +63,14 @@ const databaseSeries = "database"
 // function.
 func NewGrowth(ctx context.Context, nodes []Node, database dbserver.Nodes) *Growth {
 	g := &Growth{}
+	var login *url.Userinfo
+	if len(database) > 0 {
+		login = url.UserPassword(database[0].User, database[0].Password)
+	}
 	for _, n := range nodes {
 		s := g.addServer(n.Name, func(ctx context.Context) map[string]float64 { return scrapeSizes(ctx, n.Address()) })
 		s.profile = func(ctx context.Context, name string) (*profile.Profile, error) {
-			return nodemetrics.Profile(ctx, n.Address(), name)
+			return nodemetrics.Profile(ctx, n.Address(), name, login)
 		}
 	}
 	if len(nodes) == 0 && len(queryDatabaseSize(ctx, database)) > 0 {

@@ -365,11 +365,11 @@ func (c *roleChange) set(ctx context.Context) error {
 }
 
 // refuseListed returns an error if a role that is about to be dropped or renamed has a user of its name in the node's
-// file of users. Without the role, that user would be a superuser.
+// file of users. That user could log in as a later role of the name, and is a superuser on nodes up to 0.6.0.
 func (c *roleChange) refuseListed(role *catalog.Role) error {
 	if !c.change.Host.IsListedUser(role.Name) {
 		return nil
 	}
 	return sqlstate.New(sqlstate.DependentObjects, "role %q cannot be dropped or renamed while the --users file lists a user with this name", role.Name).
-		With("A listed user without a role is a superuser, except on a node with --hardened.", "Remove the user from the file on all nodes, and send them SIGHUP. ALTER ROLE ... NOLOGIN keeps the user out at once.")
+		With("The password in the file would be valid for a later role with this name.", "Remove the user from the file on all nodes, and send them SIGHUP. ALTER ROLE ... NOLOGIN keeps the user out at once.")
 }

@@ -60,7 +60,8 @@
 	const bySize = (states) => states.slice().sort((a, b) => b.share - a.share);
 	const showAccount = (s) => {
 		const a = s.account || {}, list = a.statements || [], period = `the last ${Math.round(a.seconds || 0)} s`;
-		by("nameless").hidden = s.shows_names || !s.account;
+		by("nameless").hidden = s.shows_names || s.offers_login || !s.account;
+		by("login").hidden = !s.offers_login;
 		by("costly").hidden = !list.length;
 		by("period").textContent = !a.states ? `No statement has ended on this node in ${period}.` :
 			`The statements that ended on this node in ${period} took ${duration(a.time_ms).join(" ")} together. Each state names the nodes that caused it.`;
@@ -85,7 +86,7 @@
 		const c = s.cluster || { nodes: [], shards: [], moves: [] };
 		const nodes = c.nodes || [], shards = c.shards || [], now = s.series.at(-1) || {};
 		order = nodes.map((n) => n.id);
-		for (const sh of shards) sh.place = s.places[sh.id] || sh.span;
+		for (const sh of shards) sh.place = s.places[sh.id] || "";
 		document.title = (s.verdict.state === "kept" ? "" : "! ") + "PhantomDB " + (s.node ? "node " + s.node : "");
 		by("who").textContent = s.node ? `node ${s.node} of ${nodes.length}` : "";
 		verdict(s.verdict.state, s.verdict.sentence, s.verdict.detail, s.facts.join(" · "));
