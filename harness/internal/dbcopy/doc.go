@@ -12,5 +12,7 @@
 //   - A scratch PostgreSQL cannot connect out: see package outbound. On other servers, the outward paths that the catalog shows are cut.
 //   - No clone is written to unless all are marked as disposable, and the source is not. Nothing else on a clone's server changes.
 //   - A privilege, a program or disk space that is missing is named before any data is read.
-//   - A scratch server listens only on a socket that other users cannot reach. Its data is removed even if this process is killed.
+//   - A copy is never more open than its source. A scratch PostgreSQL listens only on a socket that other users cannot reach, and a scratch
+//     node has a password that only this process knows.
+//   - The data of a scratch server is removed even if this process is killed.
 package dbcopy

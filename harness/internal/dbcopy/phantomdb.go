@@ -13,10 +13,12 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/node/admin"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
 	"github.com/phantomdb/phantomdb/harness/internal/testbed"
 	"github.com/phantomdb/phantomdb/query/backup"
+	"github.com/phantomdb/phantomdb/query/catalog"
 )
 
 // A phantomCopy is a copy on a scratch PhantomDB node, or on the user's disposable cluster. Backups make and restore it.
@@ -45,17 +47,17 @@ func (p *phantomCopy) open(ctx context.Context, s *Source, o Options) (err error
 	} else {
 		o.Note("The copy ran on one node, without the replication and the round trips of a cluster.")
 	}
-	if err := p.start(ctx); err != nil {
+	if err := p.start(ctx, s.Config); err != nil {
 		return err
 	}
 	if len(s.tables) == 0 { // the database may exist only from its first table on
-		return Execute(ctx, p.server, dropDatabase(workDatabase), "create database "+workDatabase)
+		return Execute(ctx, p.server, dropDatabase(workDatabase), "create database "+workDatabase, "revoke all on database "+workDatabase+" from public")
 	}
 	return p.copyFrom(ctx, s.address, s.Database)
 }
 
-// start makes the directory for backups, and starts the node unless the copy has claimed a cluster.
-func (p *phantomCopy) start(ctx context.Context) (err error) {
+// start makes the directory for backups, and starts the node unless the copy has claimed a cluster. The node gets the roles of source.
+func (p *phantomCopy) start(ctx context.Context, source *pgconn.Config) (err error) {
 	if p.backups, err = agent.Start(ctx, agent.Spec{Name: agent.Local}); err != nil {
 		return err
 	}
@@ -67,8 +69,23 @@ func (p *phantomCopy) start(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	p.server, err = sqladdress.ParseNode(p.address, "phantom tune")
-	return err
+	if p.server, err = sqladdress.ParseNode(p.address, "phantom tune"); err != nil || p.scratch == nil {
+		return err
+	}
+	return copyRoles(ctx, source, p.server)
+}
+
+// copyRoles creates the roles of a cluster on a scratch node, so that a restore keeps owners, grants and policies. They have no
+// passwords, so none of them can log in.
+func copyRoles(ctx context.Context, from, to *pgconn.Config) error {
+	return sqladdress.With(ctx, from, func(conn *pgconn.PgConn) error {
+		roles, err1 := sqlrows.Column(ctx, conn, rolesQuery+" and rolname <> $1", []byte(catalog.FirstRoleName))
+		members, err2 := sqlrows.Column(ctx, conn, membersQuery)
+		if err := errors.Join(err1, err2); err != nil {
+			return err
+		}
+		return Execute(ctx, to, append(roles, members...)...)
+	})
 }
 
 func (p *phantomCopy) copyFrom(ctx context.Context, address, database string) error {
@@ -139,7 +156,7 @@ func (p *phantomCopy) Configure(_ context.Context, values map[string]string, _ b
 
 func (p *phantomCopy) Twin(ctx context.Context) (Copy, error) {
 	twin := &phantomCopy{params: p.params, settings: p.settings}
-	err := twin.start(ctx)
+	err := twin.start(ctx, p.server)
 	if err == nil {
 		err = twin.copyFrom(ctx, p.address, workDatabase)
 	}

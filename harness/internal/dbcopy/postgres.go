@@ -28,7 +28,8 @@ type postgresCopy struct {
 	note          func(format string, args ...any)
 
 	scratch *testbed.Postgres // nil on a disposable server
-	// adornments give the copy the owner, the grants and the settings of the source, which a template does not pass on.
+	// adornments give the copy the owner, the grants and the settings of the source, which a template does not pass on. The last one
+	// opens it.
 	adornments []string
 	ceilings   map[string]ceiling
 	lowered    map[string]bool // the names and values that have a note
@@ -87,8 +88,14 @@ func (p *postgresCopy) copyOnServer(ctx context.Context) (err error) {
 	if err := sqladdress.With(ctx, s.Config, func(conn *pgconn.PgConn) error { return s.inspect(ctx, conn) }); err != nil {
 		return err
 	}
+	if p.adornments, err = s.readAccess(ctx, p.claim); err != nil {
+		return err
+	}
 	// No other session may be in the template.
-	if err := p.claim.Exec(ctx, fmt.Sprintf("create database %s template %s", workDatabase, s.DatabaseSQL)).Close(); err != nil {
+	if err := p.claim.Exec(ctx, createClosed(workDatabase, s.DatabaseSQL)).Close(); err != nil {
+		return err
+	}
+	if err := Execute(ctx, p.server, p.adornments...); err != nil {
 		return err
 	}
 	return p.isolate(ctx)
@@ -112,9 +119,9 @@ func (p *postgresCopy) Restore(ctx context.Context) error {
 	return p.clone(ctx, p.nameSQL, baseDatabase, p.adornments...)
 }
 
-// clone replaces a database by a copy of another. The checkpoint keeps the writes of that out of the next runs.
+// clone replaces a database by a closed copy of another. The checkpoint keeps the writes of that out of the next runs.
 func (p *postgresCopy) clone(ctx context.Context, to, from string, then ...string) error {
-	if err := Execute(ctx, p.server, append([]string{dropDatabase(to), fmt.Sprintf("create database %s template %s", to, from)}, then...)...); err != nil {
+	if err := Execute(ctx, p.server, append([]string{dropDatabase(to), createClosed(to, from)}, then...)...); err != nil {
 		return err
 	}
 	_ = Execute(ctx, p.server, "checkpoint") // not every role may

@@ -157,7 +157,7 @@ func (p *postgresCopy) copyToScratch(ctx context.Context, o Options) error {
 	} else if err != nil {
 		return fmt.Errorf("copying the planner's statistics: %w", err)
 	}
-	p.adornments = b.adornments
+	p.adornments = append(b.adornments, allowConnections(p.nameSQL))
 	return Execute(ctx, p.server, append(append(b.settings, b.adornments...), alterSystem("autovacuum", s.Settings["autovacuum"].Value), "select pg_reload_conf()")...)
 }
 

@@ -169,3 +169,27 @@ func TestUnloadedSettingIsRestored(t *testing.T) {
 	require.NoError(t, c.Close(t.Context()))
 	require.Equal(t, "3GB", ask(t, s.Config, written))
 }
+
+// On a disposable server only the user can connect to a copy, whoever may connect to the source. Other privileges are the source's.
+func TestDisposableCopyAdmitsOnlyTheUser(t *testing.T) {
+	slowtest.Mark(t)
+	address := postgres.Need(t).Address()
+	inspected(t, address, "create role keeper login createdb; create role app login; create role guest login; grant app to keeper", "create database shop owner keeper",
+		"revoke all on database shop from public", "grant connect, temporary on database shop to app")
+	c, _, err := tryCopy(t, inspected(t, address+" dbname=shop user=keeper"), Options{IsDisposable: true, Role: "app"})
+	require.NoError(t, err)
+	check := func(databases ...string) {
+		for _, database := range databases {
+			for _, user := range []string{"guest", "app"} {
+				_, err := pgconn.Connect(t.Context(), address+" user="+user+" dbname="+database)
+				require.Regexp(t, "permission denied for database|not currently accepting connections", err)
+			}
+		}
+		require.Equal(t, "app t f f", ask(t, c.Config(), `select concat_ws(' ', current_user, has_database_privilege(current_database(), 'temp'),
+			has_database_privilege(current_database(), 'create'), has_database_privilege('guest', current_database(), 'temp'))`))
+	}
+	check(workDatabase)
+	require.NoError(t, c.Save(t.Context()))
+	require.NoError(t, c.Restore(t.Context()))
+	check(workDatabase, baseDatabase)
+}

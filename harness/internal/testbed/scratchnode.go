@@ -2,12 +2,14 @@ package testbed
 
 import (
 	"context"
+	"crypto/rand"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
-// A ScratchNode is a cluster of one node in a temporary directory.
+// A ScratchNode is a cluster of one node in a temporary directory, for a copy of the user's data. Its clients need a password that
+// only Address has. It admits no other node, and serves no pages.
 type ScratchNode struct{ cluster *Cluster }
 
 // NodeSettings has the values of flags of phantom serve, such as "--memory", and of variables, such as "GOGC". An empty value leaves a flag
@@ -15,6 +17,7 @@ type ScratchNode struct{ cluster *Cluster }
 type NodeSettings map[string]string
 
 func (s NodeSettings) flagsAndVariables() (flags, variables []string) {
+	flags = []string{"--http", "none"}
 	for _, name := range sorting.Keys(s) {
 		if !strings.HasPrefix(name, "--") {
 			variables = append(variables, name+"="+s[name])
@@ -31,7 +34,7 @@ func StartScratchNode(ctx context.Context, settings NodeSettings) (*ScratchNode,
 	if err != nil {
 		return nil, err
 	}
-	n := &ScratchNode{&Cluster{Hosts: hosts, keepPorts: true}}
+	n := &ScratchNode{&Cluster{Hosts: hosts, keepPorts: true, password: rand.Text()}}
 	n.cluster.Flags, n.cluster.Env = settings.flagsAndVariables()
 	if err := n.cluster.Add(); err != nil {
 		n.Close()
