@@ -109,7 +109,7 @@ func TestTuneRestoresADisposableServer(t *testing.T) {
 	mustRunSQL(t, strings.ReplaceAll(tunedSchema, "200000", "5000")+`
 		create extension postgres_fdw;
 		alter system set wal_compression = pglz; select pg_reload_conf();
-		create database phantom_tune_base; comment on database phantom_tune_base is '{"wal_compression": "", "fsync": "on"}';`, at)
+		create database phantom_tune_base; comment on database phantom_tune_base is e'{"wal_compression": "", "fsync": "on"}\nmade by phantom tune';`, at)
 	const settings = "select name, setting from pg_file_settings where sourcefile ~ 'auto.conf'; select datname from pg_database where datname ~ 'tune'"
 	script := scriptFile(t, "pay.sql", tunedScript)
 	args := []string{"tune", script, at, "--disposable", "--only=settings", "--for=1s", "--warmup=0s", "-c=2", "--dir", t.TempDir()}

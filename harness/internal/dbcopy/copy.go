@@ -185,13 +185,23 @@ const withoutLimits = "set statement_timeout = 0; set lock_timeout = 0; set defa
 //
 //go:noinline
 func Execute(ctx context.Context, config *pgconn.Config, statements ...string) error {
-	return sqladdress.With(ctx, config, func(conn *pgconn.PgConn) error {
-		for _, sql := range append([]string{withoutLimits}, statements...) {
+	return withoutLimitsOn(ctx, config, func(conn *pgconn.PgConn) error {
+		for _, sql := range statements {
 			if err := conn.Exec(ctx, sql).Close(); err != nil {
 				return err
 			}
 		}
 		return nil
+	})
+}
+
+// withoutLimitsOn calls do with a new connection that has run withoutLimits.
+func withoutLimitsOn(ctx context.Context, config *pgconn.Config, do func(*pgconn.PgConn) error) error {
+	return sqladdress.With(ctx, config, func(conn *pgconn.PgConn) error {
+		if err := conn.Exec(ctx, withoutLimits).Close(); err != nil {
+			return err
+		}
+		return do(conn)
 	})
 }
 

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqlmark"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 )
 
@@ -52,7 +54,7 @@ func awaitSoleOwner(ctx context.Context, conn *pgconn.PgConn) error {
 }
 
 // originalSettings has the value in postgresql.auto.conf of each setting that a run has changed on a disposable PostgreSQL, "" if there
-// was none. The comment of baseDatabase holds them, so that any later run can repair what a killed one has left.
+// was none. The first line of baseDatabase's comment holds them, so that any later run can repair what a killed one has left.
 type originalSettings map[string]string
 
 // keep records the original value of a setting, before its first change.
@@ -69,23 +71,24 @@ func (o originalSettings) keep(ctx context.Context, conn *pgconn.PgConn, name st
 	if err != nil {
 		return err
 	}
-	return conn.Exec(ctx, fmt.Sprintf("comment on database %s is %s", baseDatabase, sqlrows.Literal(string(text)))).Close()
+	return conn.Exec(ctx, fmt.Sprintf("comment on database %s is %s", baseDatabase, sqlrows.Literal(string(text)+"\n"+copyMark.Line()))).Close()
 }
 
 // ReloadedSettings are the only ones that Configure may change on a disposable server.
 var ReloadedSettings = []string{"max_wal_size", "wal_compression", "commit_delay", "bgwriter_lru_maxpages"}
 
 // removeTraces undoes all that this or a killed run has done to a disposable PostgreSQL. It trusts only the comment of a superuser's
-// database, and only for ReloadedSettings.
+// marked database, and only for ReloadedSettings.
 func removeTraces(ctx context.Context, config *pgconn.Config) error {
 	var originals originalSettings
 	if err := sqladdress.With(ctx, config, func(conn *pgconn.PgConn) error {
 		text, err := sqlrows.Text(ctx, conn, `select shobj_description(d.oid, 'pg_database') from pg_database d join pg_roles r on r.oid = d.datdba
 			where d.datname = $1 and r.rolsuper`, []byte(baseDatabase))
-		if err != nil || text == "" {
+		settings, isMarked := strings.CutSuffix(text, "\n"+copyMark.Line())
+		if err != nil || !isMarked {
 			return err
 		}
-		return json.Unmarshal([]byte(text), &originals)
+		return json.Unmarshal([]byte(settings), &originals)
 	}); err != nil {
 		return err
 	}
@@ -101,7 +104,21 @@ func removeTraces(ctx context.Context, config *pgconn.Config) error {
 		}
 		pace.Sleep(ctx, reloadTime)
 	}
-	return Execute(ctx, config, dropDatabase(workDatabase), dropDatabase(baseDatabase))
+	return errors.Join(dropCopy(ctx, config, workDatabase), dropCopy(ctx, config, baseDatabase))
 }
 
-func dropDatabase(name string) string { return "drop database if exists " + name + " with (force)" }
+// copyMark tells the databases of a run from the user's with the same names.
+const copyMark sqlmark.Mark = "phantom tune"
+
+// dropCopy drops a database that a run has made. It fails if another database has that name.
+func dropCopy(ctx context.Context, config *pgconn.Config, name string) error {
+	return withoutLimitsOn(ctx, config, func(conn *pgconn.PgConn) error { return copyMark.Drop(ctx, conn, sqlmark.Database(name)) })
+}
+
+// replaceCopy is dropCopy, and then runs a statement that creates the database, and marks that.
+func replaceCopy(ctx context.Context, config *pgconn.Config, name, create string) error {
+	if err := dropCopy(ctx, config, name); err != nil {
+		return err
+	}
+	return withoutLimitsOn(ctx, config, func(conn *pgconn.PgConn) error { return copyMark.Create(ctx, conn, sqlmark.Database(name), create) })
+}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqlmark"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/node/admin"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
@@ -51,7 +52,10 @@ func (p *phantomCopy) open(ctx context.Context, s *Source, o Options) (err error
 		return err
 	}
 	if len(s.tables) == 0 { // the database may exist only from its first table on
-		return Execute(ctx, p.server, dropDatabase(workDatabase), "create database "+workDatabase, "revoke all on database "+workDatabase+" from public")
+		if err := replaceCopy(ctx, p.server, workDatabase, "create database "+workDatabase); err != nil {
+			return err
+		}
+		return Execute(ctx, p.server, "revoke all on database "+workDatabase+" from public")
 	}
 	return p.copyFrom(ctx, s.address, s.Database)
 }
@@ -118,7 +122,7 @@ func backUp(ctx context.Context, address, database, dir string) error {
 
 // restoreFrom replaces the copy by a database of a backup.
 func (p *phantomCopy) restoreFrom(ctx context.Context, dir, database string) (err error) {
-	if err := Execute(ctx, p.server, dropDatabase(workDatabase)); err != nil {
+	if err := dropCopy(ctx, p.server, workDatabase); err != nil {
 		return err
 	}
 	backups, err := backup.Open(dir)
@@ -135,7 +139,15 @@ func (p *phantomCopy) restoreFrom(ctx context.Context, dir, database string) (er
 	if _, err = backup.Restore(ctx, n, backups, o); err != nil && p.scratch == nil {
 		_ = backup.Cancel(context.WithoutCancel(ctx), n, backups, o) // the cluster would keep the rows for a second attempt
 	}
-	return err
+	if err != nil && ctx.Err() == nil { // an interrupted restore may have finished
+		return err
+	}
+	longer, cancel := sqlmark.WithGrace(ctx)
+	defer cancel()
+	return errors.Join(err, withoutLimitsOn(longer, p.server, func(conn *pgconn.PgConn) error {
+		_, err := copyMark.Set(longer, conn, sqlmark.Database(workDatabase))
+		return err
+	}))
 }
 
 func (p *phantomCopy) Save(ctx context.Context) error {
@@ -171,7 +183,7 @@ func (p *phantomCopy) Close(ctx context.Context) (err error) {
 		p.scratch.Close()
 	} else if p.claim != nil {
 		if p.server != nil {
-			err = Execute(ctx, p.server, dropDatabase(workDatabase))
+			err = dropCopy(ctx, p.server, workDatabase)
 		}
 		err = errors.Join(err, p.claim.Close(ctx))
 	}

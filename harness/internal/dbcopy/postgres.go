@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqlmark"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
 	"github.com/phantomdb/phantomdb/harness/internal/testbed"
@@ -92,7 +93,7 @@ func (p *postgresCopy) copyOnServer(ctx context.Context) (err error) {
 		return err
 	}
 	// No other session may be in the template.
-	if err := p.claim.Exec(ctx, createClosed(workDatabase, s.DatabaseSQL)).Close(); err != nil {
+	if err := copyMark.Create(ctx, p.claim, sqlmark.Database(workDatabase), createClosed(workDatabase, s.DatabaseSQL)); err != nil {
 		return err
 	}
 	if err := Execute(ctx, p.server, p.adornments...); err != nil {
@@ -121,7 +122,12 @@ func (p *postgresCopy) Restore(ctx context.Context) error {
 
 // clone replaces a database by a closed copy of another. The checkpoint keeps the writes of that out of the next runs.
 func (p *postgresCopy) clone(ctx context.Context, to, from string, then ...string) error {
-	if err := Execute(ctx, p.server, append([]string{dropDatabase(to), createClosed(to, from)}, then...)...); err != nil {
+	if p.scratch != nil {
+		then = append([]string{dropOnScratch(to), createClosed(to, from)}, then...)
+	} else if err := replaceCopy(ctx, p.server, to, createClosed(to, from)); err != nil {
+		return err
+	}
+	if err := Execute(ctx, p.server, then...); err != nil {
 		return err
 	}
 	_ = Execute(ctx, p.server, "checkpoint") // not every role may

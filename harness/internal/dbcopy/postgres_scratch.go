@@ -206,9 +206,12 @@ func scratchConfig(server *testbed.Postgres, user string) (*pgconn.Config, error
 	return inDatabase(config, "template1", nil), nil // without the settings of the environment
 }
 
+// dropOnScratch returns the SQL that drops a database of a scratch server, which has none of the user's.
+func dropOnScratch(name string) string { return "drop database if exists " + name + " with (force)" }
+
 // buildServer gives the scratch server the roles and settings of the source, and an empty database.
 func (p *postgresCopy) buildServer(ctx context.Context, b *blueprint, o Options) error {
-	if err := Execute(ctx, p.server, strings.Join(b.roles, ";\n"), "alter role "+p.roleSQL+" login", dropDatabase(p.nameSQL)); err != nil {
+	if err := Execute(ctx, p.server, strings.Join(b.roles, ";\n"), "alter role "+p.roleSQL+" login", dropOnScratch(p.nameSQL)); err != nil {
 		return err
 	}
 	if err := sqladdress.With(ctx, p.server, func(conn *pgconn.PgConn) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqlmark"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
@@ -192,4 +193,18 @@ func TestDisposableCopyAdmitsOnlyTheUser(t *testing.T) {
 	require.NoError(t, c.Save(t.Context()))
 	require.NoError(t, c.Restore(t.Context()))
 	check(workDatabase, baseDatabase)
+}
+
+// The user's databases with the names of the copies stay, also if their comments look like those of a killed run.
+func TestUsersDatabasesAreNoCopies(t *testing.T) {
+	slowtest.Mark(t)
+	s := inspected(t, postgres.Need(t).Address())
+	for _, name := range []string{workDatabase, baseDatabase} {
+		require.NoError(t, Execute(t.Context(), s.Config, "create database "+name, "comment on database "+name+` is '{"max_wal_size": "5GB"}'`))
+		c, err := Open(t.Context(), s, Options{IsDisposable: true})
+		require.ErrorIs(t, err, sqlmark.ErrForeign)
+		require.ErrorIs(t, c.Close(t.Context()), sqlmark.ErrForeign)
+		require.NotEqual(t, "5GB", ask(t, s.Config, "show max_wal_size"))
+		require.NoError(t, Execute(t.Context(), s.Config, "drop database "+name))
+	}
 }

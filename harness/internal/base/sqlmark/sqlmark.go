@@ -77,11 +77,11 @@ func (m Mark) Set(ctx context.Context, conn *pgconn.PgConn, o Object) (exists bo
 
 // Create runs a statement that creates an object or fails, and marks the object. An interrupt does not come between the two.
 func (m Mark) Create(ctx context.Context, conn *pgconn.PgConn, o Object, sql string) error {
+	ctx, cancel := WithGrace(ctx)
+	defer cancel()
 	if err := conn.Exec(ctx, sql).Close(); err != nil {
 		return err
 	}
-	ctx, cancel := WithGrace(ctx)
-	defer cancel()
 	_, err := m.Set(ctx, conn, o)
 	return err
 }
