@@ -266,7 +266,7 @@ func TestBackupCommands(t *testing.T) {
 	_, errs, status = phantom(t, clitest.NoGo, "restore", dir, at, "--table", "missing")
 	require.Equal(t, cli.StatusMiss, status)
 	require.Contains(t, errs, `no table "missing" in database "phantom"`)
-	named := strings.Replace(at, "/?", "/test?", 1) // where the clients of f create tables: that of their user
+	named := strings.Replace(at, "/?", "/phantom?", 1)
 	_, errs, status = phantom(t, clitest.NoGo, "restore", dir, named, "--table", "t", "--as", "u", "--verify")
 	require.Zero(t, status, errs)
 	require.Equal(t, "2", string(f.query(1, "select count(*) from u")[0][0]))
