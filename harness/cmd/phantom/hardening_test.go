@@ -37,7 +37,7 @@ func TestUsersWithoutRolesAndCertificates(t *testing.T) {
 		_, errs, status := phantom(t, clitest.NoGo, append([]string{"cert", "--certs", certs}, args...)...)
 		require.Zero(t, status, errs)
 	}
-	at, _ = serving(t, "--users", users, "--data", data, "--certs", filepath.Join(certs, "node1"), "--hardened")
+	at, _ = serving(t, "--users", users, "--data", data, "--certs", filepath.Join(certs, "node1"), "--hardened", "--listen", at["listen"])
 	at, _ = serving(t, "--users", users, "--certs", filepath.Join(certs, "node2"), "--join", at["listen"])
 	require.Contains(t, run("ann", "create role zed login"), "permission denied")
 }
