@@ -24,7 +24,8 @@ type clusterView struct {
 	dir string
 
 	state       atomicptr.Pointer[meta.State]
-	confirmedAt atomic.Int64 // when the state was last known to be the latest, in Unix nanoseconds; 0 if never
+	confirmedAt atomic.Int64 // when the state was last known to be the latest, in nanoseconds since origin; 0 if never
+	origin      time.Time    // before any confirmation; its monotonic reading keeps steps of the wall clock out of the age
 
 	latestChange atomic.Uint64 // index of the latest change, as reported by the leader
 	awaited      chan struct{} // see hurry
@@ -39,6 +40,7 @@ type clusterView struct {
 func (v *clusterView) init(fs vfs.FS, dir string) {
 	v.fs, v.dir, v.changed, v.addresses = fs, dir, make(chan struct{}), map[consensus.NodeID]knownAddress{}
 	v.awaited = make(chan struct{}, 1)
+	v.origin = time.Now().Add(-time.Nanosecond)
 	atomicptr.Store(&v.state, new(meta.State))
 }
 
@@ -74,7 +76,7 @@ func (v *clusterView) save() error {
 
 // confirm records that the state was the latest at a time.
 func (v *clusterView) confirm(at time.Time) {
-	for now := at.UnixNano(); ; {
+	for now := int64(at.Sub(v.origin)); ; {
 		old := v.confirmedAt.Load()
 		if old >= now || v.confirmedAt.CompareAndSwap(old, now) {
 			return
@@ -177,7 +179,7 @@ func (n *Node) View() (s *meta.State, age time.Duration) {
 	if at == 0 {
 		return s, -1
 	}
-	return s, time.Since(time.Unix(0, at))
+	return s, time.Since(n.view.origin) - time.Duration(at)
 }
 
 // Format returns the cluster's format in the node's View. Unlike View it reads no clock.

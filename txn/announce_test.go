@@ -174,7 +174,7 @@ func TestCommitUnderNewLeaseIsVisible(t *testing.T) {
 }
 
 // The same holds on nodes whose clocks are behind the leaseholder's, although the commit is then ahead of them by more than
-// the bound. They may need longer to catch up than a commit waits for nodes that do not answer.
+// the bound.
 func TestCommitUnderNewLeaseIsVisibleBehind(t *testing.T) {
 	t.Parallel()
 	for _, ahead := range []time.Duration{10 * time.Millisecond, 70 * time.Millisecond} {
@@ -217,11 +217,11 @@ func TestCommitIsVisibleOnSlowClockBesideLaterOne(t *testing.T) {
 			require.NoError(t, p.Clock().Observe(later))
 		},
 		"being announced": func(t *testing.T, p *txn.Participant, later hlc.Timestamp) {
-			go p.AnnounceCommit(contextWithin(t, time.Second), later.Add(10*time.Millisecond)) // too far for this node's clock too
+			go func() { _ = p.AwaitVisible(contextWithin(t, time.Second), later.Add(10*time.Millisecond)) }() // too far for this node's clock too
 			synctest.Wait()
 		},
 		"given up": func(t *testing.T, p *txn.Participant, later hlc.Timestamp) {
-			p.AnnounceCommit(contextWithin(t, 30*time.Millisecond), later)
+			require.Error(t, p.AwaitVisible(contextWithin(t, 30*time.Millisecond), later))
 		},
 	} {
 		virtualtime.Run(t, name, func(t *testing.T) {
@@ -232,7 +232,7 @@ func TestCommitIsVisibleOnSlowClockBesideLaterOne(t *testing.T) {
 			p := w.parts[0]
 			ts := p.Clock().Now()
 			before(t, p, ts.Add(p.Clock().Bound()-time.Millisecond))
-			p.AnnounceCommit(t.Context(), ts)
+			require.NoError(t, p.AwaitVisible(t.Context(), ts))
 			require.GreaterOrEqual(t, w.parts[2].Clock().Now(), ts)
 		})
 	}
@@ -293,10 +293,10 @@ func TestAbandonedAnnouncementIsRepeated(t *testing.T) {
 		p := d.parts[0]
 		ts := p.Clock().Now().Add(100 * time.Millisecond)
 		d.to.Store(1<<2 | 1<<3) // in case the request arrives
-		require.Error(t, p.AnnounceToLive(contextWithin(t, time.Millisecond), ts))
+		require.Error(t, p.AwaitVisible(contextWithin(t, time.Millisecond), ts))
 		time.Sleep(10 * time.Millisecond)
 		d.to.Store(0)
-		require.NoError(t, p.AnnounceToLive(contextWithin(t, time.Second), ts))
+		require.NoError(t, p.AwaitVisible(contextWithin(t, time.Second), ts))
 		require.True(t, d.beginsAbove(3, ts))
 	})
 }

@@ -77,7 +77,7 @@ func (t *Tx) close(ctx context.Context) {
 
 // Commit commits the transaction. It has three outcomes. Committed: the error is nil. Aborted: the error is an
 // *AbortedError, or wraps consensus.ErrRejected if ctx ended before the commit was sent. Unknown: the error is an
-// *UnknownError, because ctx ended before the outcome was known, or during the commit wait of a strict transaction. Commit
+// *UnknownError, because ctx ended before the outcome was known, or during the commit wait. Commit
 // may then be called again any number of times; the transaction takes effect at most once. A transaction without writes
 // only waits for its dependencies and confirms its locks: its reads are not validated.
 func (t *Tx) Commit(ctx context.Context) error {
@@ -159,8 +159,8 @@ func (t *Tx) findOutcome(ctx context.Context) error {
 	return t.commitWait(ctx, o.TS)
 }
 
-// maxOnePhasePushes is how often a commit in one shard is pushed before it writes intents instead. Frequent reads of a key
-// would push it forever, but they cannot pass an intent.
+// maxOnePhasePushes is how often a commit in one shard is pushed before it writes intents instead. The leaseholder keeps reads out after
+// the first push. So a second one means that it has changed, or has given up on a slow client. Reads cannot pass an intent either.
 const maxOnePhasePushes = 2
 
 // commit commits writes and returns the commit timestamp. It tries again after a split, and at a later timestamp
@@ -178,7 +178,10 @@ func (t *Tx) commit(ctx context.Context, writes []mvcc.Write) (hlc.Timestamp, er
 		case errors.Is(err, cluster.ErrSplit) && ctx.Err() == nil: // retry with the new shards
 		case refused && refusal.Reason == protocol.Pushed && pushes < server.MaxWriteTries:
 			floor, pushes = max(floor, refusal.TS), pushes+1
-			t.locks.requested = append(t.locks.requested, protocol.KeysOf(writes)...) // the shard keeps their locks
+			t.locks.requested = append(t.locks.requested, protocol.KeysOf(writes)...) // the shard keeps their locks and latches
+			if t.buffer.fill != nil {
+				t.locks.requested = append(t.locks.requested, t.buffer.fill.span.Start)
+			}
 		default:
 			return ts, err
 		}

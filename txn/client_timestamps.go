@@ -14,7 +14,7 @@ type timestampSource interface {
 	hlc.Source
 	// validate returns an error if a transaction must not begin at a timestamp of this source.
 	validate(ts hlc.Timestamp) error
-	// isNodeClock reports whether the node's clock provides the timestamps. Only then do strict
+	// isNodeClock reports whether the node's clock provides the timestamps. Only then can
 	// transactions have an uncertainty interval.
 	isNodeClock() bool
 	// commitWait makes a commit at ts visible to later transactions on other nodes, as far as the
@@ -82,6 +82,10 @@ func (t *Tx) uncertaintyLimit(start hlc.Timestamp) hlc.Timestamp {
 		// Another clock may be ahead of this one by the bound, and a new leaseholder writes ahead
 		// of its own clock by the bound. Commits after the first try need not be seen, so that a
 		// retried transaction whose reads are often overwritten succeeds in the end.
+		return start.Add(t.c.MaxUncertainty())
+	case !t.c.p.Monitor().IsInStanding(t.at):
+		// Commits on other nodes may have returned without waiting for this clock.
+		sometimes("a node that is out of touch reads")
 		return start.Add(t.c.MaxUncertainty())
 	}
 	return 0

@@ -100,10 +100,14 @@ func (t *Tx) RefreshSnapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if t.at = max(t.at, now); t.horizon != 0 {
-		t.horizon = t.uncertaintyLimit(t.at)
-	}
+	t.takeSnapshot(now)
 	return nil
+}
+
+// takeSnapshot moves the read timestamp to a reading of the clock, with the uncertainty interval that it needs.
+func (t *Tx) takeSnapshot(now hlc.Timestamp) {
+	t.at = max(t.at, now)
+	t.horizon = t.uncertaintyLimit(t.at)
 }
 
 // AdvanceSnapshot moves the read timestamp to the present, so that the transaction sees the commits of those that held

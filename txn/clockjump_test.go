@@ -48,7 +48,8 @@ func TestNodeServesAfterClockJumpIsCorrected(t *testing.T) {
 	for name, call := range map[string]func(w *world, p *txn.Participant){
 		"receive an announcement": func(w *world, p *txn.Participant) { _ = p.ReceiveAnnouncement(w.Node(2).ID()) },
 		"announce a commit": func(w *world, p *txn.Participant) {
-			_ = p.AnnounceToLive(contextWithin(w.t, time.Second), p.Clock().Last().Next())
+			_ = p.AwaitStrict(contextWithin(w.t, time.Second), p.Clock().Last().Next())
+			_ = p.AwaitVisible(contextWithin(w.t, time.Second), p.Clock().Last().Next())
 		},
 		"protect": func(w *world, p *txn.Participant) {
 			_, _ = w.client(1, txn.ClientOptions{}).Protect(contextWithin(w.t, time.Second), "00", "01", p.Clock().Last(), time.Minute)

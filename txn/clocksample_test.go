@@ -54,21 +54,25 @@ func TestSlowestClockIsGossiped(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		var c clocks
 		w := c.boot(t, sampledNodes, 0)
-		const slowest, next = skewBound / 50, skewBound / 100 // too little for a step
+		const slowest, next = 800 * time.Microsecond, 400 * time.Microsecond
 		requireLag := func(lag time.Duration) {
 			for i, p := range w.parts[2:sampledNodes] {
 				require.GreaterOrEqual(t, p.PeerLag(), lag, "node %d", i+3)
 			}
 		}
 		time.Sleep(2 * time.Second)
-		c.set(1, -slowest)
-		c.set(2, -next)
+		const seconds = 20 // a step would make the nodes introduce themselves
+		for i := range time.Duration(seconds) {
+			c.set(1, -slowest*(i+1)/seconds)
+			c.set(2, -next*(i+1)/seconds)
+			time.Sleep(time.Second)
+		}
 		time.Sleep(11 * time.Second) // until the neighbours' earlier readings no longer count
 		requireLag(slowest)
 		require.Less(t, w.parts[2].ClockOffsets().Known, sampledNodes*2/3)
 		w.crash(1)
-		for range 28 {
-			time.Sleep(250 * time.Millisecond)
+		for range 30 {
+			time.Sleep(500 * time.Millisecond)
 			requireLag(next)
 		}
 		require.Equal(t, next, w.parts[2].PeerLag())

@@ -1,6 +1,7 @@
 package txn_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,8 @@ type clocks struct {
 	at     [cluster.MaxLocal]atomic.Int64
 	silent atomic.Bool                   // nodes do not answer requests for the time
 	muted  [cluster.MaxLocal]atomic.Bool // the same for single nodes
+
+	deadAfter time.Duration // of the world that boot starts; 0 for the default
 }
 
 func (c *clocks) set(node int, d time.Duration) { c.at[node-1].Store(int64(d)) }
@@ -57,6 +60,7 @@ func (c *clocks) boot(t *testing.T, nodes, shards int) *world {
 	o.local.Node = func(node int, o *cluster.Options) {
 		lan(o)
 		o.Profile.Locality = []string{fmt.Sprint("rack", node)}
+		o.DeadAfter = cmp.Or(c.deadAfter, o.DeadAfter)
 	}
 	return boot(t, o)
 }

@@ -7,9 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// commitWait waits after a strict commit until all later transactions, on any node, begin above ts.
-// With a timestamp oracle it does so for each level; otherwise it only announces commits of other
-// levels. If ctx ends before, a later transaction may not see the commit: commitWait then marks the
+// commitWait waits after a commit until all later transactions, on any node, see it. If ctx ends before, commitWait marks the
 // outcome as unknown, and returns an *UnknownError.
 func (t *Tx) commitWait(ctx context.Context, ts hlc.Timestamp) error {
 	t.c.observe(ts)
@@ -22,31 +20,18 @@ func (t *Tx) commitWait(ctx context.Context, ts hlc.Timestamp) error {
 	return nil
 }
 
-// commitWait announces a commit to the live nodes. For a strict commit it waits until all nodes
-// have received the announcement, or else until the clock bound has passed.
+// commitWait relies on the measured clocks of the other nodes, except for a strict commit.
 func (s *clockSource) commitWait(ctx context.Context, level Level, ts hlc.Timestamp) error {
-	p := s.p
-	if level != Strict {
-		p.Monitor().AnnounceToLive(ctx, ts)
-		return nil
+	if level == Strict {
+		return s.p.Monitor().AwaitStrict(ctx, ts)
 	}
-	if err := p.Monitor().AwaitClock(ctx, ts); err != nil {
-		return err
-	}
-	every := ts.Add(p.Clock().Bound())
-	short, cancel := context.WithTimeout(ctx, every.Sub(p.Monitor().Wall()))
-	defer cancel()
-	if p.Monitor().AnnounceCommit(short, ts, true) == nil {
-		return nil
-	}
-	return p.Monitor().AwaitClock(ctx, every)
+	return s.p.Monitor().AwaitVisible(ctx, ts)
 }
 
-// commitWait announces a commit to the live nodes, unless it is strict. For a strict commit it does nothing: no wait
-// orders the timestamps of an unknown source.
+// commitWait waits for the nodes' clocks. For a strict commit it does nothing: no wait orders the timestamps of an unknown source.
 func (s *externalSource) commitWait(ctx context.Context, level Level, ts hlc.Timestamp) error {
-	if level != Strict {
-		s.p.Monitor().AnnounceToLive(ctx, ts)
+	if level == Strict {
+		return nil
 	}
-	return nil
+	return s.p.Monitor().AwaitVisible(ctx, ts)
 }

@@ -18,10 +18,11 @@
 //     have changed since the transaction has locked, written or held it.
 //   - [Snapshot]: the written keys and the keys of [Tx.Hold] must not have changed since the read timestamp.
 //   - [Serializable]: no read must have changed up to the commit timestamp.
-//   - [Strict] adds real-time order: a transaction that begins after a commit has returned sees it.
+//   - [Strict] also sees every commit that another transaction has seen before, and relies only on the clock bound.
 //     Even a transaction without writes can be aborted for that.
 //
-// Below Strict, a commit is visible at once on its own client, and on all nodes that answer in time.
+// On every level a transaction sees the commits that have returned before it began, on any node. Below Strict that relies on
+// measurements of the nodes' clocks. A node that has lost touch with the others treats its transactions as strict ones.
 //
 // # Outcomes
 //

@@ -229,14 +229,14 @@ func (c *Client) Stopped() bool {
 	}
 }
 
-// AnnounceToLive announces a commit timestamp to the live nodes, within ctx.
-func (p *Participant) AnnounceToLive(ctx context.Context, ts hlc.Timestamp) error {
-	return p.server.Monitor().AnnounceCommit(ctx, ts, false)
+// AwaitStrict does what follows a strict commit.
+func (p *Participant) AwaitStrict(ctx context.Context, ts hlc.Timestamp) error {
+	return p.server.Monitor().AwaitStrict(ctx, ts)
 }
 
-// AnnounceCommit does what follows a commit below the strict level.
-func (p *Participant) AnnounceCommit(ctx context.Context, ts hlc.Timestamp) {
-	p.server.Monitor().AnnounceToLive(ctx, ts)
+// AwaitVisible does what follows a commit below the strict level.
+func (p *Participant) AwaitVisible(ctx context.Context, ts hlc.Timestamp) error {
+	return p.server.Monitor().AwaitVisible(ctx, ts)
 }
 
 // ClockNeighboursOf is clock.NeighboursOf.

@@ -365,7 +365,7 @@ func (m *messageRig) pinNodeRequests() {
 	m.pin(errOf(m.c.CallNode(m.ctx, 1, "topic", []byte("question"))), protocol.ServiceCall)
 	m.c.OnAnnounce(func(string, hlc.Timestamp) hlc.Timestamp { return 5 })
 	m.pin(errOf(m.c.AnnounceSubject(m.ctx, "subject", m.at)), protocol.ServiceAnnounce)
-	m.pin(m.p.AnnounceToLive(m.ctx, m.at), protocol.ServiceAnnounce)
+	m.pinNode(protocol.ServiceAnnounce, protocol.AnnounceRequest{At: m.at}.Encode())
 	for _, request := range []protocol.ClockRequest{{}, {WantsReport: true}, {Ask: protocol.AskForSlowest, WantsReport: true}, {Ask: protocol.AskToMeasure}} {
 		m.pinNode(protocol.ServiceClock, request.Encode())
 	}

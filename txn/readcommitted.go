@@ -54,7 +54,7 @@ func (t *Tx) NextSnapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.at = max(t.at, now)
+	t.takeSnapshot(now)
 	t.sampleReadSet()
 	t.reads.points, t.reads.spans = keySet{}, nil
 	clear(t.reads.absent)
@@ -66,10 +66,12 @@ func (t *Tx) NextSnapshot(ctx context.Context) error {
 // commit validates what the outer statement has read.
 func (t *Tx) Nest(fn func() error) error {
 	at, outer, otherReads, absent := t.at, readKeys{t.reads.points, t.reads.spans}, t.reads.aside, t.reads.absent
+	horizon := t.horizon
 	t.reads.points, t.reads.spans, t.reads.aside, t.reads.absent = keySet{}, nil, nil, nil
 	defer func() {
 		if t.reads.aside = otherReads; t.PerStatement() {
-			t.at, t.reads.points, t.reads.spans, t.reads.absent = at, outer.points, outer.spans, absent
+			t.at, t.horizon = at, horizon
+			t.reads.points, t.reads.spans, t.reads.absent = outer.points, outer.spans, absent
 		} else if spans := protocol.AppendPoints(outer.spans, outer.points.list()); len(spans) > 0 {
 			t.reads.guarded = append(t.reads.guarded, protocol.GuardedSpans{Since: at, Spans: spans})
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
-	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
 )
 
 // Apply implements consensus.StateMachine. It runs the commands of b in one Pebble batch, and puts their encoded
@@ -399,7 +398,7 @@ func (a *applier) versionExists(o *operation) (bool, error) {
 		return v.TS == o.ts && v.Writer == o.txn.Key, nil
 	}
 	// The cache differs between replicas, so it may only confirm what Pebble has on all of them.
-	if v, ok := a.s.cachedVersion(o.write.Key, a.value[:0], &rowcache.Read{}); ok && v.Exists() && v.TS == o.ts && v.Writer == o.txn.Key {
+	if v, ok := a.s.cachedVersion(o.write.Key, a.value[:0], 0); ok && v.Exists() && v.TS == o.ts && v.Writer == o.txn.Key {
 		return true, nil
 	}
 	b, err := a.s.get(appendVersion(nil, a.space, o.write.Key, o.ts))

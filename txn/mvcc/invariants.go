@@ -42,7 +42,7 @@ func (s *Store) betweenBatches(check func(*Reader, uint64)) {
 // assertCached asserts that the row cache has the newest version of a key, if it has any. It may keep a tombstone that is collected.
 func (s *Store) assertCached(key string) {
 	s.betweenBatches(func(r *Reader, _ uint64) {
-		cached, isCached := s.cachedVersion(key, nil, &rowcache.Read{})
+		cached, isCached := s.cachedVersion(key, nil, 0)
 		stored, isCommitted, err := r.newest(key)
 		if !isCached || err != nil || !r.claim.span.Contains(key) {
 			return

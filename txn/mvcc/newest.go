@@ -39,19 +39,19 @@ func (s *Store) NewestFor(ctx context.Context, key string, buf []byte) (v Versio
 
 // Cached is Newest without a search: ok is false if the cache does not have the key.
 func (s *Store) Cached(key string, buf []byte) (v Version, ok bool) {
-	return s.ReadCached(key, buf, 0, id.Key{})
+	return s.ReadCached(key, buf, 0)
 }
 
 // ReadCached is Cached for a transaction that reads at a timestamp. After a hit, LastCachedRead returns that timestamp or a later one.
-func (s *Store) ReadCached(key string, buf []byte, at hlc.Timestamp, by id.Key) (v Version, ok bool) {
-	v, ok = s.cachedVersion(key, buf, &rowcache.Read{At: at, By: by})
+func (s *Store) ReadCached(key string, buf []byte, at hlc.Timestamp) (v Version, ok bool) {
+	v, ok = s.cachedVersion(key, buf, at)
 	if invariant.Enabled && ok {
 		s.assertCached(key)
 	}
 	return v, shortcut.RowCache.Take(ok)
 }
 
-// LastCachedRead returns an upper bound of the timestamps at which other transactions than except have read a key by ReadCached or ScanCached.
+// LastCachedRead returns an upper bound of the timestamps at which ReadCached, or ScanCached for other transactions than except, has read a key.
 func (s *Store) LastCachedRead(key string, except id.Key) hlc.Timestamp {
 	return s.cache.LastRead(key, except)
 }
@@ -60,11 +60,11 @@ func (s *Store) LastCachedRead(key string, except id.Key) hlc.Timestamp {
 func (s *Store) CacheWrites() uint64 { return s.cache.Writes() }
 
 // cachedVersion returns the newest version of a key if the cache has it. The value may use the memory of buf.
-func (s *Store) cachedVersion(key string, buf []byte, read *rowcache.Read) (v Version, ok bool) {
+func (s *Store) cachedVersion(key string, buf []byte, at hlc.Timestamp) (v Version, ok bool) {
 	if IsAttachment(key) { // its gaps know only the owners
 		return v, false
 	}
-	kind, ts, b := s.cache.Get(key, buf[:0], read)
+	kind, ts, b := s.cache.Get(key, buf[:0], at)
 	if kind < rowcache.Absent || ts == 0 {
 		if kind == rowcache.Absent && b == nil {
 			s.gaps.repay(gapPrice)

@@ -39,14 +39,14 @@ func (b *batches) step(ctx context.Context, c *client) error {
 	return b.add(ctx, c, oneOf(c, 1, 1, 2, 5, 50))
 }
 
-// readEarlier checks that the latest batch is there that is too old to be missed, whatever faults have happened since.
+// readEarlier checks that the latest acknowledged batch is there, whatever faults have happened since.
 func (b *batches) readEarlier(ctx context.Context, c *client) {
 	for number, old := range slices.Backward(b.list) {
-		if old.acknowledged.IsZero() || time.Since(old.acknowledged) <= 2*clockBound {
+		if old.acknowledged.IsZero() || time.Since(old.acknowledged) < time.Duration(c.w.LinkDelay) { // the news takes time too
 			continue
 		}
 		if found, err := b.count(ctx, c, number); err == nil && found != old.rows {
-			c.w.fail("lost write", "%v has %d of the %d rows of batch %d, %v after its commit", c.process.m, found, old.rows, number, time.Since(old.acknowledged))
+			c.w.fail("stale read", "%v has %d of the %d rows of batch %d, %v after its commit", c.process.m, found, old.rows, number, time.Since(old.acknowledged))
 		}
 		return
 	}
@@ -74,8 +74,7 @@ func (b *batches) add(ctx context.Context, c *client, rows int) error {
 	return next.err
 }
 
-// readElsewhere checks that another node has a batch at once, as behind a load balancer. Only the strict level promises that during
-// an outage too.
+// readElsewhere checks that another node has a batch at once, as behind a load balancer. A paused node reads when it resumes.
 func (b *batches) readElsewhere(ctx context.Context, c *client, batch, rows int) {
 	time.Sleep(time.Duration(c.w.LinkDelay)) // a client's messages take time too
 	running := c.w.running()
@@ -85,7 +84,7 @@ func (b *batches) readElsewhere(ctx context.Context, c *client, batch, rows int)
 	other := connect(oneOf(c, running...), c.id, nil)
 	defer other.close(ctx)
 	found, err := b.count(ctx, other, batch)
-	if err == nil && found != rows && (c.w.Strict || !other.hadOutage()) {
+	if err == nil && found != rows {
 		c.w.fail("stale read", "%v has %v of the %d rows of batch %d, which %v has committed", other.process.m, found, rows, batch, c.process.m)
 	}
 }

@@ -142,7 +142,6 @@ func (k *Monitor) alignClock(peers []uint64, seen uint64) {
 		k.gate.noteChange(&protocol.SkewedError{Offset: move.Abs(), Limit: bound, Bound: bound}) // the peers must know before a transaction begins
 		k.host.Logger.Warn("txn: timestamps continue from those of the cluster, not from the wall clock", "ahead", k.clock.shift()+move)
 	}
-	k.peerLag.Store(int64(k.sample.hold(min(bound, time.Duration(k.peerLag.Load())+max(0, move))))) // until the clocks are read again
 	k.clock.move(move)
 	k.forgetAll()
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -17,10 +16,9 @@ import (
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 )
 
-// A transaction begins at the time of its node's clock, which may be behind others. A commit that
-// all later transactions must see waits until every clock has passed its timestamp, or announces
-// the timestamp to all nodes, which advance their clocks to it. If all nodes answer, that takes a
-// round trip instead of the clock bound.
+// A strict commit relies on no measurement of other clocks, unlike those in floors.go. It waits until
+// the clock bound has passed, or announces its timestamp to all nodes, which advance their clocks to it.
+// If all nodes answer, that takes a round trip.
 //
 // No node may miss an announcement. A starting node asks all others for their clocks, and advances
 // to the latest. The answers cover earlier announcements; later ones reach the node, because its
@@ -34,12 +32,9 @@ const maxNodeListAge = 200 * time.Millisecond
 
 // An announcer holds the state of a participant's announcements.
 type announcer struct {
-	highest atomic.Uint64 // the latest timestamp that AnnounceToLive was called for
-	token   chan struct{} // holds a token while a goroutine announces
-	// Guarded by token: the latest timestamp announced to all nodes, and to the live ones, and
-	// the time of the last announcement.
-	announcedToAll, announcedToLive hlc.Timestamp
-	lastSent                        time.Time
+	token     chan struct{} // holds a token while a goroutine announces
+	announced hlc.Timestamp // guarded by token; the latest timestamp that all nodes have confirmed
+	lastSent  time.Time     // guarded by token
 
 	mu            sync.Mutex
 	startingNodes map[uint64]time.Time // guarded by mu; time of the last announcement from nodes that may not be in the list yet
@@ -69,7 +64,7 @@ func (k *Monitor) AnnounceSubject(ctx context.Context, subject string, at hlc.Ti
 	if err := k.checkNodeList(ctx); err != nil { // a starting node waits only for the announcements with a recent list
 		return 0, err
 	}
-	return k.announce(ctx, k.targets(true), protocol.AnnounceRequest{At: at, Notify: true, Subject: subject})
+	return k.announce(ctx, k.targets(), protocol.AnnounceRequest{At: at, Notify: true, Subject: subject})
 }
 
 // checkNodeList returns an error if the list of nodes is too old for an announcement.
@@ -81,45 +76,26 @@ func (k *Monitor) checkNodeList(ctx context.Context) error {
 	return nil
 }
 
-// announceLiveTimeout bounds how long a commit waits for nodes that do not answer, if it does not
-// depend on them.
-const announceLiveTimeout = 50 * time.Millisecond
-
-// AnnounceToLive announces a commit timestamp to the live nodes if it is ahead of the slowest of their clocks, so that a client
-// reads its writes through any of them. It waits until they answer or ts has passed, at most announceLiveTimeout longer than they need, and
-// ignores errors. If the clocks differ by less than a commit takes, most commit timestamps have passed everywhere when the commit is
-// applied. After a failover in a small cluster they are ahead by the clock bound for a while.
-func (k *Monitor) AnnounceToLive(ctx context.Context, ts hlc.Timestamp) {
-	ahead := ts.Sub(k.slowestClock())
-	if ahead <= 0 {
-		return
+// AwaitStrict returns when all nodes have confirmed the announcement of a commit, or else when the clock bound has passed.
+func (k *Monitor) AwaitStrict(ctx context.Context, ts hlc.Timestamp) error {
+	if err := k.AwaitClock(ctx, ts); err != nil {
+		return err
 	}
-	Raise(&k.announcer.highest, ts) // a later commit may be announced first
-	defer k.endWait(account.Begin(ctx))
-	// The round trips are only needed because clocks differ, so their parts do not count.
-	short, cancel := context.WithTimeout(account.Without(ctx), min(ahead, k.catchUpTime(hlc.Timestamp(k.announcer.highest.Load()))+announceLiveTimeout))
+	everywhere := ts.Add(k.hybrid.Bound())
+	short, cancel := context.WithTimeout(ctx, everywhere.Sub(k.Wall()))
 	defer cancel()
-	_ = k.AnnounceCommit(short, ts, false)
-}
-
-// slowestClock returns the time of the slowest wall clock in the cluster.
-func (k *Monitor) slowestClock() hlc.Timestamp {
-	return k.Wall().Add(-time.Duration(k.peerLag.Load()))
-}
-
-// catchUpTime returns how long the slowest node waits in ObserveAnnounced for a timestamp.
-func (k *Monitor) catchUpTime(at hlc.Timestamp) time.Duration {
-	return max(0, at.Sub(k.slowestClock())-k.hybrid.Bound())
+	if k.announceCommit(short, ts) == nil {
+		return nil
+	}
+	return k.AwaitClock(ctx, everywhere)
 }
 
 // announcePausePerNode is the pause between announcements per receiver. It bounds the number of messages
 // that concurrent commits cost each node.
 const announcePausePerNode = 100 * time.Microsecond
 
-// AnnounceCommit announces a commit timestamp to all nodes, or only to the live ones, unless an earlier announcement
-// covers it. With all it fails if the list of nodes is too old. Without all, a failed announcement also covers later
-// calls, if the nodes have had time to answer.
-func (k *Monitor) AnnounceCommit(ctx context.Context, ts hlc.Timestamp, all bool) error {
+// announceCommit announces a commit timestamp to all nodes, unless an earlier announcement covers it. It fails if the list of nodes is too old.
+func (k *Monitor) announceCommit(ctx context.Context, ts hlc.Timestamp) error {
 	defer account.Begin(ctx).End(account.Clock)
 	t := &k.announcer
 	select {
@@ -128,19 +104,13 @@ func (k *Monitor) AnnounceCommit(ctx context.Context, ts hlc.Timestamp, all bool
 		return context.Cause(ctx)
 	}
 	defer func() { <-t.token }()
-	upTo := &t.announcedToLive
-	if all {
-		upTo = &t.announcedToAll
-	}
-	if ts <= *upTo {
+	if ts <= t.announced {
 		return nil
 	}
-	if all { // otherwise a missing node does no harm
-		if err := k.checkNodeList(ctx); err != nil {
-			return err
-		}
+	if err := k.checkNodeList(ctx); err != nil {
+		return err
 	}
-	list := k.targets(all)
+	list := k.targets()
 	if len(list) > maxNodesWithoutPause {
 		tasks.Sleep(ctx, time.Until(t.lastSent.Add(announcePausePerNode*time.Duration(len(list)))))
 		t.lastSent = time.Now()
@@ -148,12 +118,10 @@ func (k *Monitor) AnnounceCommit(ctx context.Context, ts hlc.Timestamp, all bool
 	if why := atomicptr.Load(&k.failure); why != nil {
 		return why // before the wrong clock advances
 	}
-	// Above most of the commits that wait for the token, but not so far that a node has to wait for them.
-	at := max(ts, min(k.hybrid.Now(), k.slowestClock().Add(k.hybrid.Bound())))
-	due := time.Now().Add(k.catchUpTime(at) + announceLiveTimeout/2)
+	at := max(ts, k.Wall()) // the commits that wait for the token have waited for this clock
 	_, err := k.announce(ctx, list, protocol.AnnounceRequest{At: at})
-	if cutShort := ctx.Err() != nil && time.Now().Before(due); err == nil || !all && !cutShort {
-		*upTo = at
+	if err == nil {
+		t.announced = at
 	}
 	return err
 }
@@ -232,14 +200,14 @@ func (k *Monitor) ObserveAnnounced(ctx context.Context, at hlc.Timestamp) error 
 	return err
 }
 
-// targets returns the nodes on which transactions may begin, including this one: all of them, or the live ones.
-// Both include the startingNodes, from which it removes those that have joined or left since.
-func (k *Monitor) targets(all bool) (list []consensus.NodeID) {
+// targets returns the nodes on which transactions may begin, including this one.
+// They include the startingNodes, from which it removes those that have joined or left since.
+func (k *Monitor) targets() (list []consensus.NodeID) {
 	now := time.Now()
 	s, age := atomicptr.Load(k.host.Node).View()
 	asOf := now.Add(-age)
 	for _, n := range s.Nodes() {
-		if n.Condition == meta.Live || all && n.Condition != meta.Joining {
+		if n.Condition != meta.Joining {
 			list = append(list, n.ID)
 		}
 	}
@@ -262,7 +230,7 @@ func (k *Monitor) targets(all bool) (list []consensus.NodeID) {
 func (k *Monitor) advancePastAnnouncements(began time.Time, known bool) {
 	ctx, cancel := context.WithTimeout(k.host.Context, compareTimeout)
 	defer cancel()
-	_, err := k.announce(ctx, k.targets(true), protocol.AnnounceRequest{At: k.hybrid.Last()})
+	_, err := k.announce(ctx, k.targets(), protocol.AnnounceRequest{At: k.hybrid.Last()})
 	if err != nil {
 		k.host.Logger.Debug("txn: some nodes did not answer with their clocks", "err", err)
 	}

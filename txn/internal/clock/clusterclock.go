@@ -25,6 +25,8 @@ const (
 	shiftDecay = 1024
 	// maxDriftReadings is the maximum number of attempts of clusterClock.measureDrift.
 	maxDriftReadings = 16
+	// maxSetback is the largest step back that goes unnoticed. It counts as drift: see floors.go.
+	maxSetback = 50 * time.Microsecond
 )
 
 // A clockShift is the difference between cluster time and the wall clock, as of a monotonic time.
@@ -39,15 +41,19 @@ func (s clockShift) at(mono time.Duration) time.Duration {
 // A clockBase relates the wall clock to monotonic time and to cluster time. It is immutable.
 type clockBase struct {
 	drift time.Duration // wall clock minus monotonic time; only a step changes it quickly
+	slack time.Duration // by how much drift may be too high
 	shift clockShift
 }
+
+// isSetback reports whether a change of the drift proves that the wall clock was set back.
+func (b *clockBase) isSetback(step time.Duration) bool { return step < -b.slack-maxSetback }
 
 // A clusterClock shows cluster time. It is safe for concurrent use.
 type clusterClock struct {
 	wall    func() time.Time
 	began   time.Time                // origin of monotonic time
 	maxStep time.Duration            // cluster time follows smaller steps
-	onStep  func(step time.Duration) // called with mu held, before any reading has the new shift
+	onStep  func(step time.Duration) // for a larger step or a setback; called with mu held, before any reading has the new shift
 
 	mu   sync.Mutex // held while base is replaced
 	base atomicptr.Pointer[clockBase]
@@ -56,7 +62,8 @@ type clusterClock struct {
 // init makes the hybrid clock c follow this clock, which begins without a shift.
 func (k *clusterClock) init(c *hlc.Clock, onStep func(time.Duration)) {
 	k.wall, k.began, k.maxStep, k.onStep = c.Follow(nil), time.Now(), maxStep(c), onStep
-	atomicptr.Store(&k.base, &clockBase{drift: k.measureDrift()})
+	b := k.measureDrift()
+	atomicptr.Store(&k.base, &b)
 	c.Follow(k.now)
 }
 
@@ -76,7 +83,7 @@ func (k *clusterClock) now() time.Time {
 func (k *clusterClock) read() (now time.Time, shift time.Duration) {
 	b, mono := atomicptr.Load(&k.base), k.mono()
 	wall := time.Duration(k.wall().UnixNano())
-	if (wall - mono - b.drift).Abs() > k.maxStep { // a step, or the thread was suspended between the two readings
+	if step := wall - mono - b.drift; step > k.maxStep || b.isSetback(step) { // a step, or the thread was suspended between the two readings
 		b, mono = k.rebase(), k.mono()
 		wall = mono + b.drift
 	}
@@ -98,13 +105,17 @@ func (k *clusterClock) rebase() *clockBase {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	old, mono := atomicptr.Load(&k.base), k.mono()
-	b := &clockBase{k.measureDrift(), clockShift{old.shift.at(mono), mono}}
-	if step := b.drift - old.drift; step.Abs() > k.maxStep {
+	b := k.measureDrift()
+	b.shift = clockShift{old.shift.at(mono), mono}
+	switch step := b.drift - old.drift; {
+	case step.Abs() > k.maxStep:
 		k.onStep(step)
 		b.shift.size -= step
+	case old.isSetback(step):
+		k.onStep(step)
 	}
-	atomicptr.Store(&k.base, b)
-	return b
+	atomicptr.Store(&k.base, &b)
+	return &b
 }
 
 // move changes cluster time by d.
@@ -112,21 +123,21 @@ func (k *clusterClock) move(d time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	b, mono := atomicptr.Load(&k.base), k.mono()
-	atomicptr.Store(&k.base, &clockBase{b.drift, clockShift{b.shift.at(mono) + d, mono}})
+	atomicptr.Store(&k.base, &clockBase{b.drift, b.slack, clockShift{b.shift.at(mono) + d, mono}})
 }
 
-// measureDrift returns the difference between wall clock and monotonic time. Only its changes are meaningful. A busy machine
+// measureDrift returns a base with the difference between wall clock and monotonic time. Only its changes are meaningful. A busy machine
 // may suspend the thread between the two readings; it then reads again.
-func (k *clusterClock) measureDrift() (drift time.Duration) {
-	for attempt, shortest := 0, time.Duration(0); ; attempt++ {
+func (k *clusterClock) measureDrift() (b clockBase) {
+	for attempt := 0; ; attempt++ {
 		before := k.mono()
 		wall := time.Duration(k.wall().UnixNano())
 		took := k.mono() - before
-		if attempt == 0 || took < shortest {
-			drift, shortest = wall-before, took
+		if attempt == 0 || took < b.slack {
+			b = clockBase{drift: wall - before, slack: took}
 		}
-		if shortest <= k.maxStep/8 || attempt == maxDriftReadings {
-			return drift
+		if b.slack <= maxSetback || attempt == maxDriftReadings {
+			return b
 		}
 	}
 }

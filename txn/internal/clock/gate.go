@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/account"
@@ -21,7 +22,7 @@ type clockGate struct {
 	changed chan struct{}                 // asks Run for a comparison
 
 	mu      sync.Mutex
-	changes uint64 // guarded by mu; counts the events that invalidate earlier readings of clocks
+	changes atomic.Uint64 // changed under mu; counts the events that invalidate earlier readings of clocks
 }
 
 // A clockDoubt is the reason why a clockGate is closed.
@@ -40,7 +41,7 @@ func (g *clockGate) init() {
 func (g *clockGate) noteChange(why *protocol.SkewedError) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.changes++
+	g.changes.Add(1)
 	if old := atomicptr.Load(&g.doubt); why != nil && old != nil {
 		atomicptr.Store(&g.doubt, &clockDoubt{why, old.opened})
 	} else if why != nil {
@@ -53,17 +54,13 @@ func (g *clockGate) noteChange(why *protocol.SkewedError) {
 }
 
 // count returns the number of changes so far.
-func (g *clockGate) count() uint64 {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.changes
-}
+func (g *clockGate) count() uint64 { return g.changes.Load() }
 
 // open opens the gate, unless there were more changes than the caller has seen.
 func (g *clockGate) open(seen uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if d := atomicptr.Load(&g.doubt); d != nil && g.changes == seen {
+	if d := atomicptr.Load(&g.doubt); d != nil && g.count() == seen {
 		atomicptr.Store(&g.doubt, nil)
 		close(d.opened)
 	}

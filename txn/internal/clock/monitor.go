@@ -21,7 +21,7 @@ import (
 // Intervals and limits of the comparison of clocks.
 const (
 	compareInterval           = time.Second
-	fencedCompareInterval     = 200 * time.Millisecond // while the node is fenced, or its clock is in doubt or not confirmed
+	fencedCompareInterval     = 200 * time.Millisecond // while the node is fenced or not in standing, or its clock is in doubt or not confirmed
 	compareTimeout            = 300 * time.Millisecond
 	membershipTimeout         = time.Second // timeout for the list of nodes at the start
 	maxConcurrentMeasurements = 16
@@ -66,13 +66,14 @@ type Monitor struct {
 	void      atomic.Uint64                           // transactions that began below this timestamp must not read: see CheckBegunInTime
 	verdict   atomicptr.Pointer[hlc.Verdict]          // latest result for the wall clocks
 	outlier   atomic.Uint64                           // see findOutlier
-	peerLag   atomic.Int64                            // how far the slowest measured clock is behind this one, in nanoseconds
-	slowest   atomic.Uint64                           // the peer whose clock is certainly furthest behind, 0 if none is
+	standing  atomicptr.Pointer[standing]
+	slowest   atomic.Uint64 // the peer whose clock is certainly furthest behind, 0 if none is
 
 	readingsMu sync.Mutex
-	offsets    *hlc.Offsets           // of cluster time; changed under readingsMu
-	reports    map[uint64]clockReport // guarded by readingsMu; from the latest reading of each peer in offsets
-	sample     clockSample            // guarded by readingsMu
+	offsets    *hlc.Offsets                      // of cluster time; changed under readingsMu
+	reports    map[uint64]clockReport            // guarded by readingsMu; from the latest reading of each peer in offsets
+	tracked    map[consensus.NodeID]*trackedPeer // guarded by readingsMu
+	own        ownStanding                       // guarded by readingsMu
 
 	// Only used by Run.
 	compared    map[uint64]bool // peers in the last comparison
@@ -91,8 +92,14 @@ func (k *Monitor) Init(c *hlc.Clock, host Host) {
 	k.roundTrips.init()
 	k.offsets, k.reports = hlc.NewOffsets(c.Bound()), map[uint64]clockReport{}
 	atomicptr.Store(&k.verdict, &hlc.Verdict{})
+	k.tracked = map[consensus.NodeID]*trackedPeer{}
+	atomicptr.Store(&k.standing, &standing{})
 	k.gate.init()
 	k.clock.init(c, func(step time.Duration) {
+		if step.Abs() <= maxStep(c) { // only the peers' floors are in doubt
+			k.gate.noteChange(nil)
+			return
+		}
 		k.gate.noteChange(&protocol.SkewedError{Offset: step.Abs(), Limit: maxStep(c), Bound: c.Bound()})
 	})
 	k.tripsDrift = atomicptr.Load(&k.clock.base).drift
@@ -125,7 +132,7 @@ func (k *Monitor) Run() {
 			k.gate.open(k.changes)
 		}
 		wait := compareInterval
-		if atomicptr.Load(&k.failure) != nil || !k.confirmed.Load() || atomicptr.Load(&k.suspicion) != nil {
+		if atomicptr.Load(&k.failure) != nil || !k.confirmed.Load() || atomicptr.Load(&k.suspicion) != nil || !k.IsInStanding(k.Wall()) {
 			wait = fencedCompareInterval
 		}
 		t := time.NewTimer(wait)
@@ -188,19 +195,29 @@ func (k *Monitor) compareClocks() (decided bool) {
 	for ; k.host.Context.Err() == nil; tasks.Sleep(k.host.Context, stepPause) {
 		peers := k.peers()
 		set := k.dropStaleReadings(peers)
-		sampled := !set && k.maySample(peers) && k.measureSample(peers)
+		k.renewMembership(set)
+		sampled := !set && len(k.unawarePeers()) == 0 && k.maySample(peers) && k.measureSample(peers)
 		if !sampled {
 			k.measureOffsets(peers, nil)
 		}
 		k.alignClock(peers, k.changes)
-		if set && k.gate.count() == k.changes {
-			k.requestMeasurements(peers)
+		if (set || !k.IsFenced()) && k.gate.count() == k.changes {
+			k.introduce()
 		}
 		times, walls := k.judgeClocks(peers)
 		if k.host.Context.Err() == nil && k.gate.count() == k.changes {
 			atomicptr.Store(&k.verdict, &walls)
 			k.endComparison(peers, sampled)
-			return k.fenceOrServe(times, walls)
+			wasFenced := k.IsFenced()
+			decided = k.fenceOrServe(times, walls)
+			if wasFenced && !k.IsFenced() { // peers ignore a clock that they have seen beyond the bound
+				k.markAllUnaware()
+				k.introduce()
+			}
+			k.readingsMu.Lock()
+			k.publishStanding()
+			k.readingsMu.Unlock()
+			return decided
 		}
 	}
 	return false
@@ -267,7 +284,7 @@ func (k *Monitor) fenceOrServe(times, walls hlc.Verdict) (decided bool) {
 	view, _ := n.View()
 	_, listed := view.Node(n.ID()) // else the node does not know its peers
 	// A majority agrees, or all have answered.
-	if listed && (majorityAgrees(times) || times.Known == times.Peers && len(k.targets(true)) == times.Peers+1) {
+	if listed && (majorityAgrees(times) || times.Known == times.Peers && len(k.targets()) == times.Peers+1) {
 		k.confirmed.Store(true)
 	}
 	k.judgeWallClock(walls)

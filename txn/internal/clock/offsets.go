@@ -3,7 +3,6 @@ package clock
 import (
 	"cmp"
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -52,78 +51,65 @@ func (k *Monitor) forgetAll() {
 	}
 }
 
-// updatePeerLag sets peerLag from the latest measurements. It leaves out their errors: those are below the time in which any message
-// reaches the peer, also one of a client. It also leaves out a clock beyond the bound, whose node serves nothing. The caller holds readingsMu.
-func (k *Monitor) updatePeerLag() {
+// findSlowest sets slowest and outlier from the latest measurements. It leaves out a clock beyond the bound, whose node serves nothing.
+// The caller holds readingsMu.
+func (k *Monitor) findSlowest() {
 	now := k.hybrid.Wall()
-	var lag, certainLag time.Duration
+	var lag time.Duration
 	var slowest consensus.NodeID
 	var buf [8]clockOffset
 	certain := buf[:0]
-	for _, peer := range k.targets(true) { // a node that starts may not be live yet
+	for _, peer := range k.targets() { // a node that starts may not be live yet
 		offset, ok := k.offsets.Of(uint64(peer), now)
-		if ok {
-			certain = append(certain, clockOffset{uint64(peer), time.Duration(cmp.Compare(offset.Ahead, 0)) * offset.AtLeast()})
-		}
-		if !ok || offset.Ahead >= 0 || -offset.Ahead > k.hybrid.Bound() {
+		if !ok {
 			continue
 		}
-		lag = max(lag, -offset.Ahead)
-		if offset.AtLeast() > certainLag {
-			certainLag, slowest = offset.AtLeast(), peer
+		certain = append(certain, clockOffset{uint64(peer), time.Duration(cmp.Compare(offset.Ahead, 0)) * offset.AtLeast()})
+		if offset.Ahead < 0 && -offset.Ahead <= k.hybrid.Bound() && offset.AtLeast() > lag {
+			lag, slowest = offset.AtLeast(), peer
 		}
 	}
 	k.slowest.Store(uint64(slowest))
 	k.outlier.Store(findOutlier(certain))
-	k.peerLag.Store(int64(k.sample.hold(lag)))
 }
 
-// requestMeasurements makes the peers that answer measure this node's clock, before it serves after a start or a step. Until then they
-// might not announce their commits to it. Those that are far may follow this node, so it reads their clocks again.
-func (k *Monitor) requestMeasurements(peers []uint64) {
-	ctx, cancel := context.WithTimeout(k.host.Context, compareTimeout)
-	defer cancel()
-	far := make([]uint64, len(peers))
-	k.host.Parallel.ForEach(len(peers), func(i int) {
-		offset, answers := k.offsets.Of(peers[i], k.hybrid.Wall())
-		if !answers {
-			return
-		}
-		_, _ = atomicptr.Load(k.host.Node).CallNode(ctx, consensus.NodeID(peers[i]), protocol.ServiceClock, protocol.ClockRequest{Ask: protocol.AskToMeasure}.Encode()) // or at their next comparison
-		if isFar(offset, k.hybrid.Bound()) {
-			far[i] = peers[i]
-		}
-	})
-	k.measureOffsets(slices.DeleteFunc(far, func(peer uint64) bool { return peer == 0 }), nil)
-}
-
-// measureAnew replaces the readings of a peer's clock, and follows it if need be. It retries, because calls to a node that was down
-// are refused for a moment.
+// measureAnew replaces the readings and the floor of a peer's clock, and follows it if need be.
 func (k *Monitor) measureAnew(ctx context.Context, peer uint64) {
-	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
-	defer cancel()
 	k.announcer.noteStarting(peer)
 	k.readingsMu.Lock()
 	k.forget(peer)
+	p, mono := k.track(consensus.NodeID(peer)), k.clock.mono()
+	p.since = mono // this node's view may not show yet that the peer is live again
+	p.voidFloor(mono)
 	k.readingsMu.Unlock()
+	seen, known := k.awaitReading(ctx, peer)
+	k.readingsMu.Lock()
+	k.publishStanding() // also with an unknown floor, because the peer takes the reply for a promise
+	k.readingsMu.Unlock()
+	// Otherwise the node begins no transaction before its next comparison, and its other readings may be from before a step.
+	if known && k.IsTimeChecked() {
+		k.alignClock(k.peers(), seen)
+	}
+}
+
+// awaitReading reads a peer's clock, and returns the count of the gate before that. It retries, because calls to a node that was down are
+// refused for a moment.
+func (k *Monitor) awaitReading(ctx context.Context, peer uint64) (seen uint64, known bool) {
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	defer cancel()
 	for ; ctx.Err() == nil; tasks.Sleep(ctx, 5*time.Millisecond) {
-		seen := k.gate.count()
+		seen = k.gate.count()
 		k.measureOffsets([]uint64{peer}, nil)
 		k.readingsMu.Lock() // so that endComparison does not drop the reading before it counts
-		_, known := k.offsets.Of(peer, k.hybrid.Wall())
-		if known {
-			k.updatePeerLag()
+		if _, known = k.offsets.Of(peer, k.hybrid.Wall()); known {
+			k.findSlowest()
 		}
 		k.readingsMu.Unlock()
-		if !known {
-			continue
+		if known {
+			break
 		}
-		// Otherwise the node begins no transaction before its next comparison, and its other readings may be from before a step.
-		if k.IsTimeChecked() {
-			k.alignClock(k.peers(), seen)
-		}
-		return
 	}
+	return seen, known
 }
 
 // peers returns the other live nodes that this node knows.
@@ -179,7 +165,7 @@ func (k *Monitor) addReading(peer uint64, t hlc.RoundTrip, report clockReport, s
 	}
 }
 
-// measureOffsets reads the clock of each peer, and records its offset and the round-trip time. slowest is nil, or has an element
+// measureOffsets reads the clock of each peer, and records its offset, its floor and the round-trip time. slowest is nil, or has an element
 // for each peer, which gets the peer's slowest peer.
 func (k *Monitor) measureOffsets(peers, slowest []uint64) {
 	ctx, cancel := context.WithTimeout(k.host.Context, compareTimeout)
@@ -195,17 +181,20 @@ func (k *Monitor) measureOffsets(peers, slowest []uint64) {
 		work.Go(func() {
 			defer func() { <-slots }()
 			k.readingsMu.Lock() // alignClock counts a change before it makes it
-			seen, began, t := k.gate.count(), time.Now(), hlc.RoundTrip{Sent: k.hybrid.Wall()}
+			seen, sent, t := k.gate.count(), k.clock.mono(), hlc.RoundTrip{Sent: k.hybrid.Wall()}
 			k.readingsMu.Unlock()
 			shown, report, err := k.readClock(ctx, consensus.NodeID(peer), hint)
 			t.Shown, t.Received = shown, k.hybrid.Wall()
+			received := k.clock.mono()
 			if err != nil {
+				k.noteReading(peer, sent, floor{})
 				if ctx.Err() != nil {
 					k.measureRoundTrip(peer)
 				}
 				return
 			}
-			k.roundTrips.record(peer, time.Since(began))
+			k.roundTrips.record(peer, received-sent)
+			k.noteReading(peer, sent, floor{received, shown, received - sent, max(0, report.shift.size)})
 			k.addReading(peer, t, report, seen)
 		})
 	}

@@ -70,6 +70,9 @@ func (k *Monitor) measureRoundTrip(node uint64) {
 	})
 }
 
+// Timeout returns the time that a node has for a request that it answers at once.
+func (k *Monitor) Timeout(node uint64) time.Duration { return k.roundTrips.timeout(node) }
+
 // CallTimed sends a request that a node answers at once, with a timeout that follows its recent round trips.
 func (k *Monitor) CallTimed(ctx context.Context, node uint64, service string, request []byte) ([]byte, error) {
 	began := time.Now()

@@ -18,7 +18,9 @@ func DriftMeter(c *hlc.Clock) func() time.Duration {
 }
 
 // PeerLag returns how far the slowest clock is behind, as far as the node knows.
-func (k *Monitor) PeerLag() time.Duration { return time.Duration(k.peerLag.Load()) }
+func (k *Monitor) PeerLag() time.Duration {
+	return k.hybrid.Wall().Sub(atomicptr.Load(&k.standing).lowest.at(k.clock.mono()))
+}
 
 // WakeAfter puts the node's clock in the state after a suspension, in which only the wall clock has advanced.
 func (k *Monitor) WakeAfter(d time.Duration) {
@@ -32,5 +34,5 @@ func (k *Monitor) WakeAfter(d time.Duration) {
 
 // AnnounceTargets returns the nodes that receive announcements.
 func (k *Monitor) AnnounceTargets() []consensus.NodeID {
-	return k.targets(true)
+	return k.targets()
 }

@@ -9,11 +9,11 @@ const (
 	// MinBytes is the size of the smallest cache.
 	MinBytes = 1 << 10
 	// maxPageBytes is the size of a page, unless the cache would have fewer than minPages. Larger pages would keep longer rows, and share a
-	// read timestamp among more of them.
+	// record of scans among more of them.
 	maxPageBytes = 16 << 10
 	minPages     = 4
 	// leafHeapBytes is about what a leaf takes in Go's heap, with its key and its place in the index.
-	leafHeapBytes = 256
+	leafHeapBytes = 320
 	// clockSteps bounds the leaves that one eviction spares because they were used.
 	clockSteps = 64
 )
@@ -23,6 +23,7 @@ type Cache struct {
 	memory    []byte
 	pageBytes int
 	isFull    atomic.Bool // it has no free page
+	keyReads  keySketch
 
 	mu     sync.Mutex // after that of a tree
 	leaves []*leaf    // guarded by mu; by page, nil for a free one. Later pages were never used
@@ -34,12 +35,13 @@ type Cache struct {
 // New returns a cache that takes at most the given memory, which must be MinBytes or more.
 func New(bytes int64) (*Cache, error) {
 	pageBytes := min(bytes/minPages, maxPageBytes) &^ (slotBytes - 1)
-	memory, err := allocate(int(max(bytes/(pageBytes+leafHeapBytes), minPages) * pageBytes))
+	keyReads := newKeySketch(bytes)
+	memory, err := allocate(int(max((bytes-keyReads.bytes())/(pageBytes+leafHeapBytes), minPages) * pageBytes))
 	if err != nil {
 		return nil, err
 	}
 	preferHugePages(memory)
-	return &Cache{memory: memory, pageBytes: int(pageBytes)}, nil
+	return &Cache{memory: memory, pageBytes: int(pageBytes), keyReads: keyReads}, nil
 }
 
 // Close frees the memory. All trees are empty from then on. It must be called once.

@@ -19,8 +19,9 @@
 //
 // # Read timestamps
 //
-// A read can leave its timestamp in the leaves that it passes, as TicToc (Yu et al., 2016) does in rows. [Tree.LastRead] returns it to
-// writers. It may return a later one: all keys of a leaf share one record, and that of an evicted leaf counts for the whole tree.
+// A read can leave its timestamp in the cache, and [Tree.LastRead] returns it to writers. Reads of single keys go to a count-min sketch
+// (Cormode and Muthukrishnan, 2005) that keeps maxima. A scan leaves its range in the leaves that it passes, and each leaf keeps one range
+// that covers all of them. So LastRead can return a later timestamp for a key between two scans of a leaf, or rarely by a collision.
 //
 // # Concurrency
 //

@@ -96,13 +96,19 @@ type leaf struct {
 
 	isUsed atomic.Bool // since the hand of the clock has passed
 	mu     sync.Mutex
-	reads  readRecord // guarded by mu
+	scans  scanRecord // guarded by mu
 
 	top    int // the offset of the lowest entry
 	live   int // the bytes of the entries that have a slot
 	tree   *Tree
 	low    string
 	number int // of its page
+}
+
+func (l *leaf) markUsed() {
+	if !l.isUsed.Load() { // a store would take the line from the caches of other CPUs
+		l.isUsed.Store(true)
+	}
 }
 
 func (l *leaf) clear() { l.count, l.top, l.live = 0, len(l.page), 0 }

@@ -4,80 +4,27 @@ import (
 	"unsafe"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/id"
 )
 
-// A Read is the read of a transaction at a timestamp. The zero Read leaves no record.
-type Read struct {
-	At hlc.Timestamp
-	By id.Key
-}
-
-// A readRecord has the latest read of a leaf, and the timestamp of the latest one of any other transaction. A transaction's own reads must not
-// push its writes: see package tscache.
-type readRecord struct {
-	Read
-	others hlc.Timestamp
-}
-
-func (r *readRecord) add(o readRecord) {
-	if o.At <= r.At {
-		r.others = max(r.others, o.maxExcept(r.By))
-		return
-	}
-	*r = readRecord{o.Read, max(o.others, r.maxExcept(o.By))}
-}
-
-func (r *readRecord) maxExcept(by id.Key) hlc.Timestamp {
-	if r.By == by && !by.Zero() {
-		return r.others
-	}
-	return r.At
-}
-
-// noteRead marks the leaf as used, and records a read.
-func (l *leaf) noteRead(r *Read) {
-	if !l.isUsed.Load() {
-		l.isUsed.Store(true)
-	}
-	if r.At != 0 {
-		l.mu.Lock()
-		l.reads.add(readRecord{Read: *r})
-		l.mu.Unlock()
-	}
-}
-
-// LastRead returns an upper bound of the timestamps at which other transactions than except have read a key in the tree.
-func (t *Tree) LastRead(key string, except id.Key) hlc.Timestamp {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	ts := t.evicted.maxExcept(except)
-	if l := t.index.find(key, true); l != nil {
-		l.mu.Lock()
-		ts = max(ts, l.reads.maxExcept(except))
-		l.mu.Unlock()
-	}
-	return ts
-}
-
 // Get appends the value of a key to buf, and returns it with its version. Only Absent and Present are hits. An absent key without an entry of
-// its own has a nil value, also if buf is not nil.
-func (t *Tree) Get(key string, buf []byte, r *Read) (kind Kind, version uint64, value []byte) {
+// its own has a nil value, also if buf is not nil. A hit is recorded as a read at a timestamp, unless that is 0.
+func (t *Tree) Get(key string, buf []byte, at hlc.Timestamp) (kind Kind, version uint64, value []byte) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	l := t.index.find(key, true)
 	if l == nil {
 		return Unknown, 0, nil
 	}
-	switch at, found := l.search(key); {
+	switch i, found := l.search(key); {
 	case found:
-		e := l.entry(at)
+		e := l.entry(i)
 		kind, version, value = e.kind(), e.version(), append(buf, e.value()...)
-	case l.isInGap(at):
+	case l.isInGap(i):
 		kind = Absent
 	}
 	if kind >= Absent {
-		l.noteRead(r)
+		l.markUsed()
+		t.cache.keyReads.add(key, at)
 	}
 	return kind, version, value
 }
@@ -94,6 +41,7 @@ type Scan struct {
 	ends       []int32 // of each key and its value
 	versions   []uint64
 	tombstones int
+	passed     []*leaf // only during a scan
 }
 
 // MaxTombstones bounds the deleted keys that a scan passes in a row. The store has a faster way past long runs of them.
@@ -145,13 +93,49 @@ func (s *Scan) add(e entry) Outcome {
 }
 
 // Scan reads the rows of s. If a forward scan is Missing a part, from is where that begins.
-func (t *Tree) Scan(s *Scan) (_ Outcome, from string) {
+func (t *Tree) Scan(s *Scan) (outcome Outcome, from string) {
 	s.bytes, s.ends, s.tombstones = s.bytes[:0], s.ends[:0], 0
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	if s.Backward {
-		return t.scanBackward(s), ""
+		outcome = t.scanBackward(s)
+	} else {
+		outcome, from = t.scanForward(s)
 	}
+	if outcome == Complete && s.At != 0 {
+		s.record()
+	}
+	clear(s.passed)
+	s.passed = s.passed[:0]
+	return outcome, from
+}
+
+// pass notes a leaf that has a part of the range.
+func (s *Scan) pass(l *leaf) {
+	l.markUsed()
+	s.passed = append(s.passed, l)
+}
+
+// record leaves the part of the range that the scan has read in its leaves.
+func (s *Scan) record() {
+	start, end, includesEnd := s.Start, s.End, false
+	switch {
+	case s.Len() == 0 || s.Len() != s.Rows:
+	case s.Backward:
+		start, _ = s.Row(s.Len() - 1)
+	default:
+		end, _ = s.Row(s.Len() - 1)
+		includesEnd = true
+	}
+	read := newScanRecord(s.Read, start, end, includesEnd)
+	for _, l := range s.passed {
+		l.mu.Lock()
+		l.scans.add(&read)
+		l.mu.Unlock()
+	}
+}
+
+func (t *Tree) scanForward(s *Scan) (_ Outcome, from string) {
 	for key := s.Start; key < s.End; {
 		l := t.index.find(key, true)
 		if l == nil {
@@ -161,7 +145,7 @@ func (t *Tree) Scan(s *Scan) (_ Outcome, from string) {
 		if !found && !l.isInGap(at) {
 			return Missing, string([]byte(key))
 		}
-		l.noteRead(&s.Read)
+		s.pass(l)
 		for ; ; at++ { // the last entry has no gap
 			e := l.entry(at)
 			if key = e.key(); key >= s.End {
@@ -191,7 +175,7 @@ func (t *Tree) scanBackward(s *Scan) Outcome {
 		if l == nil {
 			return Missing
 		}
-		l.noteRead(&s.Read)
+		s.pass(l)
 		for at, _ := l.search(above); at > 0 && above > s.Start; at-- {
 			e := l.entry(at - 1)
 			key := e.key()

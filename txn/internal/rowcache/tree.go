@@ -14,7 +14,7 @@ type Tree struct {
 	mu      sync.RWMutex
 	index   index      // guarded by mu
 	loads   []*Load    // guarded by mu; those in progress
-	evicted readRecord // guarded by mu; of the leaves that are gone
+	evicted scanRecord // guarded by mu; of the leaves that are gone
 }
 
 // NewTree returns an empty tree. Clear frees its pages.
@@ -33,7 +33,7 @@ func (t *Tree) Clear() {
 	}
 	for _, n := range t.index.nodes {
 		for _, ref := range n {
-			t.evicted.add(ref.leaf.reads)
+			t.evicted.add(&ref.leaf.scans)
 			t.cache.release(ref.leaf)
 		}
 	}
@@ -42,7 +42,7 @@ func (t *Tree) Clear() {
 
 // remove takes a leaf out of the tree. Its keys then belong to the leaf before, whose last entry has no gap.
 func (t *Tree) remove(l *leaf) {
-	t.evicted.add(l.reads)
+	t.evicted.add(&l.scans)
 	t.index.remove(l)
 }
 
@@ -164,7 +164,7 @@ func (t *Tree) split(l *leaf, at int) *leaf {
 		return nil
 	}
 	right.fill(l, first)
-	right.reads = l.reads
+	right.scans = l.scans
 	right.isUsed.Store(l.isUsed.Load())
 	l.delete(first, l.count)
 	if l.isInGap(first) {

@@ -72,7 +72,7 @@ func (m *model) load(start, end string) {
 
 func (m *model) checkGet(key string) {
 	m.now++
-	kind, version, value := m.tree.Get(key, nil, &Read{At: hlc.Timestamp(m.now)})
+	kind, version, value := m.tree.Get(key, nil, hlc.Timestamp(m.now))
 	if kind < Absent {
 		return
 	}
@@ -158,7 +158,7 @@ func TestTreeAgreesWithStorage(t *testing.T) {
 			require.Greater(t, models[1].hits, 1000, "a cache with room answers most reads")
 		}
 		require.NoError(t, c.Close())
-		kind, _, _ := models[1].tree.Get(models[1].key(), nil, &Read{})
+		kind, _, _ := models[1].tree.Get(models[1].key(), nil, 0)
 		require.Equal(t, Unknown, kind)
 	}
 }
@@ -186,18 +186,62 @@ func TestLongInterval(t *testing.T) {
 	}
 }
 
-func TestOwnReadsDoNotCount(t *testing.T) {
-	c, err := New(MinBytes)
+// knownTree returns a tree that knows all keys from "a" to "z". Those in present have a row.
+func knownTree(t *testing.T, present ...string) *Tree {
+	c, err := New(1 << 20)
 	require.NoError(t, err)
-	defer c.Close()
-	tree, l, a, b := c.NewTree(), new(Load), id.Key{Start: 1}, id.Key{Start: 2}
+	t.Cleanup(func() { require.NoError(t, c.Close()) })
+	tree, l := c.NewTree(), new(Load)
 	tree.BeginLoad(l, "a")
+	for _, key := range present {
+		l.Add(key, Present, 1, nil)
+	}
 	l.Commit("z")
-	tree.Get("k", nil, &Read{At: 10, By: a})
-	tree.Get("k", nil, &Read{At: 20, By: b})
+	return tree
+}
+
+func TestOwnScansDoNotCount(t *testing.T) {
+	tree, a, b := knownTree(t), id.Key{Start: 1}, id.Key{Start: 2}
+	tree.Scan(&Scan{Start: "j", End: "l", Rows: 1, Read: Read{At: 10, By: a}})
+	tree.Scan(&Scan{Start: "j", End: "l", Rows: 1, Read: Read{At: 20, By: b}})
 	for range 2 {
 		require.Equal(t, hlc.Timestamp(20), tree.LastRead("k", a))
 		require.Equal(t, hlc.Timestamp(10), tree.LastRead("k", b))
 		tree.Clear()
+	}
+}
+
+// A read counts for its keys, and not for their neighbours in the leaf or for the keys behind the last leaf. Eviction changes neither.
+func TestReadCountsOnlyForItsKeys(t *testing.T) {
+	long := "m" + strings.Repeat("-", 2*boundBytes)
+	scan := func(start, end string, rows int, backward bool) func(*Tree) {
+		return func(tree *Tree) {
+			outcome, _ := tree.Scan(&Scan{Start: start, End: end, Rows: rows, Backward: backward, MaxBytes: 1 << 10, Read: Read{At: 20}})
+			require.Equal(t, Complete, outcome)
+		}
+	}
+	for name, c := range map[string]struct {
+		read           func(*Tree)
+		covers, spares []string
+	}{
+		"row":        {func(tree *Tree) { tree.Get("k", nil, 20) }, []string{"k"}, []string{"f", "j", "k\x00", "p", "zz"}},
+		"absent key": {func(tree *Tree) { tree.Get("q", nil, 20) }, []string{"q"}, []string{"p", "r", "zz"}},
+		"range":      {scan("g", "p", 10, false), []string{"g", "k", "o"}, []string{"f", "p", "zz"}},
+		"first row":  {scan("g", "y", 1, false), []string{"g", "k"}, []string{"f", "k\x00", "p", "zz"}},
+		"last row":   {scan("b", "y", 1, true), []string{"p", "x"}, []string{"k", "o", "y", "zz"}},
+		"long keys":  {scan(long+"1", long+"5", 10, false), []string{long + "1", long + "4"}, []string{"k", "n"}},
+	} {
+		tree := knownTree(t, "f", "k", "p")
+		tree.Get("r", nil, 10) // as a writer does before it inserts the key
+		c.read(tree)
+		for range 2 {
+			for _, key := range c.covers {
+				require.EqualValues(t, 20, tree.LastRead(key, id.Key{}), "%s: %q", name, key)
+			}
+			for _, key := range c.spares {
+				require.Less(t, tree.LastRead(key, id.Key{}), hlc.Timestamp(20), "%s: %q", name, key)
+			}
+			tree.Clear()
+		}
 	}
 }

@@ -57,20 +57,31 @@ func (s *Leaseholder) checkFreeSpace() error {
 
 // fill commits the packed rows of f with one proposal, and returns the commit timestamp. It latches the gaps that contain keys,
 // validates the reads, and retries if the timestamp is too low. If a key is in use or locked, it refuses with Occupied.
-func (s *Leaseholder) fill(ctx context.Context, f *protocol.FillRequest, block *mvcc.Block) (hlc.Timestamp, error) {
+func (s *Leaseholder) fill(ctx context.Context, f *protocol.FillRequest, block *mvcc.Block) (_ hlc.Timestamp, err error) {
 	if err := s.awaitWritable(ctx); err != nil {
 		return 0, err
 	}
 	keys := block.Keys()
-	guard, gaps, err := s.latchGaps(ctx, keys, true, latch.Write, wantReads(nil, f.Spans))
-	if err != nil {
-		return 0, err
+	h := &requestLocks{s: s, txn: f.Txn.Key}
+	var aboveReads hlc.Timestamp
+	if pushed := s.pushed.resume(f.Txn.Key, f.Spans, nil); pushed != nil {
+		h.guard, aboveReads = pushed.guard, pushed.lowest
+	} else {
+		var gaps []meta.Span
+		if h.guard, gaps, err = s.latchGaps(ctx, keys, true, latch.Write, wantReads(nil, f.Spans)); err != nil {
+			return 0, err
+		}
+		if gaps == nil {
+			return 0, &protocol.Refusal{Reason: protocol.Occupied, Key: keys[0]}
+		}
+		aboveReads = s.latestRead(f, keys).Next()
 	}
-	if gaps == nil {
-		return 0, &protocol.Refusal{Reason: protocol.Occupied, Key: keys[0]}
-	}
-	h := &requestLocks{s: s, guard: guard, txn: f.Txn.Key}
-	defer h.release()
+	defer func() {
+		if lowest := pushedTo(err); lowest != 0 {
+			h.keepLatches(&pushedRequest{reads: latchedReads(f.Spans, nil), lowest: lowest})
+		}
+		h.release()
+	}()
 	if !s.locks.Unlocked(keys) {
 		return 0, &protocol.Refusal{Reason: protocol.Occupied, Key: keys[0]}
 	}
@@ -85,7 +96,7 @@ func (s *Leaseholder) fill(ctx context.Context, f *protocol.FillRequest, block *
 		if l.Record.Status == commit.Aborted {
 			return 0, &protocol.Refusal{Reason: protocol.Recovered}
 		}
-		at := max(f.At, s.store.State().Closed.Next(), s.latestRead(f, keys).Next())
+		at := max(f.At, s.store.State().Closed.Next(), aboveReads)
 		if f.FixedTimestamp && at > f.At {
 			return 0, &protocol.Refusal{Reason: protocol.Pushed, TS: at}
 		}

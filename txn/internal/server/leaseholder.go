@@ -52,6 +52,7 @@ type Leaseholder struct {
 	gapPause atomic.Int64 // small commits until the next one looks for gaps
 	recent   recentWrites
 	riders   riderQueue
+	pushed   pushedRequests
 
 	writable    chan struct{} // see holdWrites; nil if writes need not wait
 	beforeSplit endedLease    // the previous lease of this term, if the span has changed since; see lastRead

@@ -32,7 +32,7 @@ func (s *Leaseholder) Refresh(ctx context.Context, c *protocol.RefreshRequest) e
 		return err
 	}
 	var few [fewLatches]latch.Want
-	guard, err := s.latches.Acquire(ctx, wantGuards(wantReads(few[:0], c.Spans), c.Guards))
+	guard, err := s.acquireForRefresh(ctx, c.Txn, wantGuards(wantReads(few[:0], c.Spans), c.Guards))
 	if err != nil {
 		return err
 	}

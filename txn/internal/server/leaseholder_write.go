@@ -66,6 +66,7 @@ const fewLatches = 40
 // acquire waits for the locks and then the latches of a write, with deadlock detection. keys are those of its writes. The caller
 // releases the result; after an error acquire has released them.
 func (s *Leaseholder) acquire(ctx context.Context, w *protocol.WriteRequest, keys []string) (*requestLocks, error) {
+	s.pushed.release(w.Txn.Key) // its client has changed to two phases
 	h := &requestLocks{s: s, txn: w.Txn.Key, request: w}
 	err := h.acquireLocks(ctx, keys)
 	if err == nil {
@@ -233,15 +234,24 @@ func (s *Leaseholder) checkConflict(txn id.Key, key string, add bool) error {
 const MaxWriteTries = 16
 
 // Commit commits a transaction that writes in one shard only, by one command, and returns the commit timestamp. A repeated
-// request gets the earlier timestamp. If a fixed timestamp is too low, it refuses with pushed and keeps the locks.
+// request gets the earlier timestamp. If a fixed timestamp is too low, it refuses with Pushed, and keeps the locks and latches.
 func (s *Leaseholder) Commit(ctx context.Context, w *protocol.WriteRequest) (ts hlc.Timestamp, err error) {
 	if err := s.awaitWritable(ctx); err != nil {
 		return 0, err
 	}
-	h, err := s.acquireGaps(ctx, w)
-	keys := []string(nil) // nil in gaps, where no key has a version
-	if err == nil && h == nil {
+	spans := w.Spans // acquireGaps removes some
+	pushed := s.pushed.resume(w.Txn.Key, spans, w.Guards)
+	var h *requestLocks
+	if pushed != nil {
+		h = &requestLocks{s: s, guard: pushed.guard, txn: w.Txn.Key, keys: pushed.locked, request: w}
+	} else if h, err = s.acquireGaps(ctx, w); err != nil {
+		return 0, err
+	}
+	var keys []string // nil in gaps, where no key has a version
+	if h == nil || (pushed != nil && !pushed.inGaps) {
 		keys = w.Keys()
+	}
+	if h == nil {
 		h, err = s.acquireUnlocked(ctx, w, keys)
 		shortcut.UnlockedCommit.Count(h != nil)
 	}
@@ -251,7 +261,12 @@ func (s *Leaseholder) Commit(ctx context.Context, w *protocol.WriteRequest) (ts 
 	if err != nil {
 		return 0, err
 	}
-	defer func() { h.releaseAfterCommit(err) }()
+	defer func() {
+		if lowest := pushedTo(err); lowest != 0 {
+			h.keepLatches(&pushedRequest{inGaps: keys == nil, reads: latchedReads(spans, w.Guards), lowest: lowest})
+		}
+		h.releaseAfterCommit(err)
+	}()
 	latest := w.LatestTimestamp()
 	for range MaxWriteTries {
 		pending := s.pendingDependencies(w) // before evaluate: a version that is no longer pending is in the store then
@@ -269,7 +284,12 @@ func (s *Leaseholder) Commit(ctx context.Context, w *protocol.WriteRequest) (ts 
 		if err := cmp.Or(l.checkDependencies(w), s.checkReceipt(w.Receipt)); err != nil {
 			return 0, err
 		}
-		at := s.lowestTimestamp(w, &l)
+		var at hlc.Timestamp
+		if pushed != nil { // the latches have kept out all reads and writes since
+			at = max(w.At, pushed.lowest, s.store.State().Closed.Next())
+		} else {
+			at = s.lowestTimestamp(w, &l)
+		}
 		if at > latest {
 			return 0, &protocol.Refusal{Reason: protocol.Pushed, TS: at}
 		}
@@ -302,7 +322,7 @@ func (s *Leaseholder) Commit(ctx context.Context, w *protocol.WriteRequest) (ts 
 // releaseAfterCommit is release for a commit with the result err. A pushed commit keeps its locks: the client commits
 // again at once, and others must not write in between. It then still needs the pending versions that it depends on.
 func (h *requestLocks) releaseAfterCommit(err error) {
-	if refusal, ok := errors.AsType[*protocol.Refusal](err); ok && refusal.Reason == protocol.Pushed {
+	if pushedTo(err) != 0 {
 		h.keys, h.request = nil, nil
 	} else if errors.Is(err, consensus.ErrRejected) {
 		h.request = nil // the client repeats the request, maybe before the commands that it depends on are applied

@@ -18,7 +18,7 @@ import (
 // A Cursor reads from the row cache of a leaseholder on the client's node, at one timestamp. It checks the lease once, and its reads take
 // no latch and add no record to the timestamp cache. Each does this instead:
 //
-//  1. It reads the rows, and leaves its timestamp in their leaves of the row cache.
+//  1. It reads the rows, and leaves its timestamp in the row cache.
 //  2. It looks for latches of writers and for intents, and gives up if there are any.
 //  3. It gives up if a batch has changed the cache since step 1.
 //
@@ -53,7 +53,7 @@ func (s *Leaseholder) OpenCursor(ctx context.Context, from consensus.NodeID, v *
 
 // Get reads a key. The value is in the memory of buf if it fits.
 func (c *Cursor) Get(key string, buf []byte) (_ protocol.KeyRead, ok bool) {
-	v, writes, ok := c.s.readUnlatched(key, buf, c.at, c.txn)
+	v, writes, ok := c.s.readUnlatched(key, buf, c.at)
 	if !shortcut.Cursor.Count(ok && c.confirm(key, key, writes)) {
 		return protocol.KeyRead{}, false
 	}
@@ -61,9 +61,9 @@ func (c *Cursor) Get(key string, buf []byte) (_ protocol.KeyRead, ok bool) {
 }
 
 // readUnlatched takes steps 1 and 2 for a key. writes is for step 3.
-func (s *Leaseholder) readUnlatched(key string, buf []byte, at hlc.Timestamp, txn id.Key) (v mvcc.Version, writes uint64, ok bool) {
+func (s *Leaseholder) readUnlatched(key string, buf []byte, at hlc.Timestamp) (v mvcc.Version, writes uint64, ok bool) {
 	writes = s.store.CacheWrites()
-	v, ok = s.store.ReadCached(key, buf, at, txn)
+	v, ok = s.store.ReadCached(key, buf, at)
 	return v, writes, ok && v.TS <= at && s.latches.IsFreeToRead(key, "") && (!s.store.MayHaveIntents() || len(s.store.Intents(key)) == 0)
 }
 
@@ -75,7 +75,7 @@ func (s *Leaseholder) existsUnlatched(key string, view *protocol.ReadView) (_ pr
 	}
 	var buf [512]byte
 	s.reads.RaiseTop(view.At)
-	v, writes, ok := s.readUnlatched(key, buf[:0], view.At, view.Txn)
+	v, writes, ok := s.readUnlatched(key, buf[:0], view.At)
 	return protocol.KeyRead{Found: v.Exists(), TS: v.TS}, shortcut.Cursor.Count(ok && s.isUnchanged(writes, view.At))
 }
 
@@ -135,7 +135,7 @@ func (s *Leaseholder) hasIntentsIn(start, end string) (some bool) {
 	return some
 }
 
-// lastReadOf returns an upper bound of the timestamps at which other transactions than except have read a key.
+// lastReadOf returns an upper bound of the timestamps at which other transactions than except have read a key. It may be a read of except.
 func (s *Leaseholder) lastReadOf(key string, except id.Key) hlc.Timestamp {
 	return max(s.reads.Max(key, except), s.store.LastCachedRead(key, except))
 }

@@ -26,6 +26,7 @@ func (p *Participant) serveUnlock(_ context.Context, s *Leaseholder, q *cluster.
 
 // Unlock implements serveUnlock. It fails after the lease, when the next leaseholder has the locks.
 func (s *Leaseholder) Unlock(txn id.Key, keys []string) error {
+	s.pushed.release(txn)
 	for _, key := range keys {
 		if !s.isLockPrepared(txn, key) {
 			s.locks.Release(txn, key)

@@ -48,7 +48,16 @@ var pastFixes = []pastFix{
 		"txn/internal/clock/align.go": {returnIfUndone("Monitor.NoteStoredTime", "false")},
 	}},
 	{"slow-clock-misses-commit", map[string][]edit{
-		"txn/internal/clock/offsets.go": {returnIfUndone("Monitor.updatePeerLag", "")},
+		"txn/internal/clock/floors.go": {returnIfUndone("Monitor.sortedFloors", "nil")},
+	}},
+	{"stalled-node-misses-commit", map[string][]edit{ // commits gave a silent node 50 ms
+		"txn/internal/clock/floors.go": {
+			{"Monitor.awaitFloors", atStart, "", "if UNDONE { short, cancel := context.WithTimeout(ctx, 50*time.Millisecond); defer cancel(); ctx = short }"},
+			{"Monitor.awaitFloors", before, "return context.Cause(ctx)", "if UNDONE { return nil }; "},
+		},
+	}},
+	{"clock-set-back-misses-commit", map[string][]edit{
+		"txn/internal/clock/clusterclock.go": {{"clusterClock.rebase", instead, "case old.isSetback(step):", "case old.isSetback(step) && !UNDONE:"}},
 	}},
 	{"lost-reply-runs-again", map[string][]edit{
 		"txn/internal/server/receipt.go": {returnIfUndone("Leaseholder.storedReceipt", "nil, nil")},
@@ -64,7 +73,7 @@ var pastFixes = []pastFix{
 		"txn/sharedbarriers.go": {{"Client.requestBarriers", after, "barriers[i], rest = rest.Cut()", "if UNDONE { barriers[i].Index = 0 }"}},
 	}},
 	{"commit-under-new-lease-is-invisible", map[string][]edit{ // 59f9a976
-		"txn/internal/clock/announce.go": {returnIfUndone("Monitor.AnnounceToLive", "")},
+		"txn/internal/clock/floors.go": {returnIfUndone("Monitor.AwaitVisible", "nil")},
 	}},
 	{"merge-freezes-for-slow-follower", map[string][]edit{
 		"cluster/merge_rehearsal.go": {
