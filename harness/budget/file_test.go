@@ -206,7 +206,8 @@ func TestInvalidFiles(t *testing.T) {
 		"\nop n five 5":          `budgets.txt:2: the budget is "five"`,
 		"op n 5 a reason":        `the release's count is "a"`,
 		"op n 5 5\n\nop n 6 6":   "budgets.txt:3: op n already has a budget in line 1",
-		"\xff\xfeo\x00p\x00":     "UTF-16",
+		"o\x00p\x00":             "save the file as UTF-8",
+		"\xff\xfeo\x00p\x00":     "budgets.txt:1: expected an operation",
 		"<<<<<<< HEAD\nop n 5 5": "budgets.txt:1: expected",
 	} {
 		path := writeFile(t, text)

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfile"
 )
 
 const (
@@ -33,11 +35,11 @@ type line struct {
 
 // parse returns the lines of a budget file. Its errors begin with name and the number of the line.
 func parse(name, text string) (lines []*line, err error) {
-	if strings.Contains(text, "\x00") {
-		return nil, fmt.Errorf("%s: is UTF-16 or binary: save it as UTF-8", name)
+	if text, err = textfile.Decode([]byte(text)); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	seen := map[[2]string]int{}
-	for s := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
+	for s := range strings.Lines(text) {
 		l, err := parseLine(strings.TrimSpace(s))
 		if err != nil {
 			return nil, fmt.Errorf("%s:%d: %w", name, len(lines)+1, err)

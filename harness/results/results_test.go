@@ -119,7 +119,7 @@ func TestProblems(t *testing.T) {
 		{"no end at the end", "1.5 ns/op\nPASS\n", "1.5 ns/op\n", results.Interrupted, "bench.txt:17: the results of example.com/b end here: expected PASS or FAIL after them"},
 		{"ok alone", "PASS\nok  	", "a log linePASS\nok  	", -1, ""},
 		{"name without an end", row, row + "BenchmarkAlone\n", results.Syntax, "bench.txt:13: a result that is cut into pieces, ..."},
-		{"binary", row, row + "a\x00b\n", results.Unreadable, "bench.txt:13: a zero byte: expected text"},
+		{"binary", row, row + "a\x00b\n", results.Unreadable, "bench.txt:13: a zero byte: expected text: save the file as UTF-8"},
 		{"verbose", row, "=== RUN   BenchmarkAlone\nBenchmarkAlone\n" + row, -1, ""},
 		{"windows line ends", row, "BenchmarkAlone 	       1	        10 ns/op\r\n", -1, ""},
 	} {

@@ -40,13 +40,10 @@ func before(prefix string) func(string) string {
 	}
 }
 
-func wide(order binary.AppendByteOrder, marked bool) func(string) string {
+func wide(order binary.AppendByteOrder) func(string) string {
 	return func(text string) string {
-		if marked {
-			text = "\ufeff" + text
-		}
 		var file []byte
-		for _, unit := range utf16.Encode([]rune(text)) {
+		for _, unit := range utf16.Encode([]rune("\ufeff" + text)) {
 			file = order.AppendUint16(file, unit)
 		}
 		return string(file)
@@ -96,9 +93,8 @@ func TestEveryFormOfAFile(t *testing.T) {
 		"trailing spaces":       func(s string) string { return strings.ReplaceAll(s, "\n", " \n") },
 		"byte-order mark":       func(s string) string { return "\ufeff" + s },
 		"marks of joined files": func(s string) string { return "\ufeff" + strings.Replace(s, "goos: linux\n", "\ufeffgoos: linux\n", 2) },
-		"UTF-16 of Windows":     wide(binary.LittleEndian, true),
-		"UTF-16, big end first": wide(binary.BigEndian, true),
-		"UTF-16 without a mark": wide(binary.LittleEndian, false),
+		"UTF-16 of Windows":     wide(binary.LittleEndian),
+		"UTF-16, big end first": wide(binary.BigEndian),
 		"colours": func(s string) string {
 			return each(s, func(_ int, line string) string { return "\x1b[1;32m" + line + "\x1b[0m\x1b[K" })
 		},
@@ -131,7 +127,7 @@ func TestEveryFormOfAFile(t *testing.T) {
 		"go test -json":          events,
 		"go test -json in a log": func(s string) string { return before("2026-03-04T10:11:SS.1234567Z ")(events(s)) },
 		"go test -json from a window": func(s string) string {
-			return wide(binary.LittleEndian, true)(strings.ReplaceAll(events(s), "\n", "\r\n"))
+			return wide(binary.LittleEndian)(strings.ReplaceAll(events(s), "\n", "\r\n"))
 		},
 		"go test -v": func(s string) string {
 			return strings.ReplaceAll(strings.ReplaceAll(s, "BenchmarkDecode-8", "=== RUN   BenchmarkDecode\nBenchmarkDecode\nBenchmarkDecode-8"), "BenchmarkEncode/small-8",

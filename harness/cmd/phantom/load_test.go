@@ -268,7 +268,7 @@ func TestLoadRefusesBadInput(t *testing.T) {
 		{[]string{"-h", "127.0.0.1", "-p", "1", "-f", script}, "-h takes no host: give the address as an argument"},
 		{[]string{script, "127.0.0.1:1", "--rate=1,000"}, "expected a rate without a thousands separator"},
 		{[]string{scriptFile(t, "copy.sql", "select 1;\ncopy c (i) from stdin;"), "127.0.0.1:1"}, "copy.sql:2: COPY FROM STDIN"},
-		{[]string{scriptFile(t, "cr.sql", "-- a comment\rselect 1;\r\\set\r"), "127.0.0.1:1"}, `cr.sql:3: \set`},
+		{[]string{scriptFile(t, "cr.sql", "-- a comment\rselect 1;\r\\set\r"), "127.0.0.1:1"}, `cr.sql:1: \set`},
 		{[]string{scriptFile(t, "pg.log", "2026-03-01 10:00:00.000 UTC [1] LOG:  statement: select 1\n"), "127.0.0.1:1"}, "pg.log: a server's log"},
 		{[]string{script}, "no address: expected that of a server"},
 		{[]string{"missing.sql", "127.0.0.1:1"}, "missing.sql"},

@@ -3,13 +3,12 @@ package benchtext
 import (
 	"bufio"
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfile"
 )
 
 // An Error says why a file is not benchmark text.
@@ -32,19 +31,13 @@ var containerFormats = []struct{ begin, text string }{
 	{"\x28\xb5\x2f\xfd", "compressed by zstd: expected plain text: decompress it with unzstd"},
 }
 
-const (
-	byteOrderMark = "\ufeff" // also in the middle of concatenated files
-	hardSpace     = "\u00a0" // in text copied from a web page
-)
-
 // bufferBytes is the size of read buffers.
 const bufferBytes = 64 << 10
 
 // zeroByte is the error of a binary file.
-const zeroByte = "a zero byte: expected text"
+const zeroByte = "a zero byte: expected text: save the file as UTF-8"
 
-// Decode converts a file to UTF-8 without byte-order marks and non-breaking spaces. It returns an *Error for a
-// compressed or binary file.
+// Decode decodes a file of results. It returns an *Error for a compressed or binary file.
 func Decode(file []byte) (string, error) {
 	r, err := newUTF8Reader(bytes.NewReader(file))
 	if err != nil {
@@ -58,23 +51,13 @@ func Decode(file []byte) (string, error) {
 	if before, _, binary := strings.Cut(text.String(), "\x00"); binary {
 		return "", &Error{1 + strings.Count(before, "\n"), zeroByte}
 	}
-	return normalize(text.String()), nil
+	return text.String(), nil
 }
 
-// normalize replaces invalid UTF-8 and non-breaking spaces, and removes byte-order marks.
-func normalize(text string) string {
-	if !utf8.ValidString(text) {
-		// Names and units are ASCII but for a few, and no code page is marked in a file.
-		text = strings.ToValidUTF8(text, "\ufffd")
-	}
-	return strings.ReplaceAll(strings.ReplaceAll(text, byteOrderMark, ""), hardSpace, " ")
-}
-
-// newUTF8Reader returns a reader that converts a file from UTF-16 if necessary. It returns an *Error for a compressed
-// file.
+// newUTF8Reader decodes a file. It returns an *Error for a compressed file.
 func newUTF8Reader(file io.Reader) (io.Reader, error) {
 	r := bufio.NewReader(file)
-	begin, err := peek(r, 1000)
+	begin, err := peek(r, 4)
 	if err != nil {
 		return nil, err
 	}
@@ -83,10 +66,7 @@ func newUTF8Reader(file io.Reader) (io.Reader, error) {
 			return nil, &Error{Text: p.text}
 		}
 	}
-	if order := utf16Order(begin); order != nil {
-		return &utf16Reader{from: r, order: order}, nil
-	}
-	return r, nil
+	return textfile.NewReader(r), nil
 }
 
 // peek returns the next n bytes, or fewer at the end of the file.
@@ -96,54 +76,4 @@ func peek(r *bufio.Reader, n int) ([]byte, error) {
 		return begin, nil
 	}
 	return begin, err
-}
-
-// A utf16Reader converts UTF-16 to UTF-8. It ignores half a code unit at the end of a truncated file.
-type utf16Reader struct {
-	from  *bufio.Reader
-	order binary.ByteOrder
-	text  bytes.Buffer // converted and not yet read
-}
-
-func (r *utf16Reader) Read(p []byte) (int, error) {
-	if r.text.Len() == 0 {
-		raw, err := peek(r.from, r.from.Size())
-		if err != nil {
-			return 0, err
-		}
-		units := make([]uint16, len(raw)/2)
-		for i := range units {
-			units[i] = r.order.Uint16(raw[2*i:])
-		}
-		if n := len(units); n > 1 && units[n-1]&0xfc00 == 0xd800 {
-			units = units[:n-1] // the other half of the surrogate pair follows
-		}
-		r.text.WriteString(string(utf16.Decode(units)))
-		_, _ = r.from.Discard(2 * len(units))
-	}
-	return r.text.Read(p)
-}
-
-// utf16Order returns the byte order of a UTF-16 file by its beginning, nil for others. Without a byte-order mark, Latin text has
-// a zero in every other byte.
-func utf16Order(begin []byte) binary.ByteOrder {
-	switch {
-	case bytes.HasPrefix(begin, []byte{0xff, 0xfe}):
-		return binary.LittleEndian
-	case bytes.HasPrefix(begin, []byte{0xfe, 0xff}):
-		return binary.BigEndian
-	}
-	var zeros [2]int
-	for i, b := range begin {
-		if b == 0 {
-			zeros[i%2]++
-		}
-	}
-	switch most := len(begin) / 3; {
-	case zeros[1] > most && zeros[0] == 0:
-		return binary.LittleEndian
-	case zeros[0] > most && zeros[1] == 0:
-		return binary.BigEndian
-	}
-	return nil
 }

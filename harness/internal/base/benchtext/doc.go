@@ -3,7 +3,7 @@
 // A benchmark's output reaches a reader through shells, logs and mails. Scan undoes their changes and returns plain
 // lines, each with its number in the file:
 //
-//   - encodings: UTF-8 with a byte-order mark, UTF-16 as PowerShell writes it, any kind of line end
+//   - encodings: UTF-8 or UTF-16 with a byte-order mark, as PowerShell writes them; any kind of line end
 //   - prefixes: timestamps and job names of a log, container names, quotes of a mail, indentation
 //   - escape sequences of colours
 //   - the events of go test -json, joined to lines again

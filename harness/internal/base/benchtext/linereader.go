@@ -22,7 +22,7 @@ func (b *lineBuffer) add(part []byte) {
 	}
 }
 
-// readLines calls each with the non-empty lines of a file, with any encoding and line ends. The parts of a line that was
+// readLines calls each with the non-empty lines of a file, with any line ends. The parts of a line that was
 // overwritten, such as a progress display, have the same number.
 func readLines(file io.Reader, each func(Line)) error {
 	text, err := newUTF8Reader(file)
@@ -48,7 +48,7 @@ func readLines(file io.Reader, each func(Line)) error {
 		if errors.Is(err, bufio.ErrBufferFull) {
 			continue
 		}
-		for rest := normalize(string(row)); rest != ""; {
+		for rest := plainCharacters(string(row)); rest != ""; {
 			line := Line{Text: rest, Number: number, Cut: true}
 			if i := strings.IndexAny(rest, "\r\n"); i >= 0 {
 				line.Text, line.Cut, rest = rest[:i], false, rest[i+1:]
@@ -66,4 +66,10 @@ func readLines(file io.Reader, each func(Line)) error {
 		}
 		row, number = row[:0], number+1
 	}
+}
+
+// plainCharacters undoes what happens to a line of results on its way: a web page gives it no-break spaces, the next of concatenated files a
+// byte order mark, and a console the bytes of its code page. Names and units are ASCII but for a few.
+func plainCharacters(line string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(strings.ToValidUTF8(line, "\ufffd"), "\ufeff", ""), "\u00a0", " ")
 }

@@ -120,7 +120,7 @@ func TestLongUTF16(t *testing.T) {
 	for _, u := range utf16.Encode([]rune(text)) {
 		file = binary.LittleEndian.AppendUint16(file, u)
 	}
-	got, _ := texts(t, string(file)+"x")
+	got, _ := texts(t, string(file))
 	require.Equal(t, []string{text}, got)
 }
 

@@ -20,7 +20,7 @@ var (
 // findJSON returns the JSON document in a text, or nil if the text is a table. People paste it with what surrounds it: a Markdown fence,
 // comments, the command or the HTTP headers above it, and a prompt or remarks below.
 func findJSON(text string) (json.RawMessage, error) {
-	text = commentLine.ReplaceAllString(quoteMarks.ReplaceAllString(lineEnds.Replace(text), ""), "")
+	text = commentLine.ReplaceAllString(quoteMarks.ReplaceAllString(plainBlanks.Replace(text), ""), "")
 	errorAt := func(offset int, format string, args ...any) error {
 		return Row{Line: 1 + strings.Count(text[:offset], "\n")}.errorf(format, args...)
 	}

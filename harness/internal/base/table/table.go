@@ -70,7 +70,8 @@ func plainName(name string) string { return nameFiller.Replace(strings.ToLower(n
 
 var (
 	nameFiller = strings.NewReplacer(" ", "", "_", "", "-", "", ".", "", "#", "")
-	lineEnds   = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+	// plainBlanks also covers the no-break space that groups digits, and the byte order mark of a concatenated file.
+	plainBlanks = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u00a0", " ", "\ufeff", "")
 	// spacedClock matches a date and a time of day that a space separates, as it may the cells.
 	spacedClock = regexp.MustCompile(`(\d{4}[-/.]\d\d[-/.]\d\d) (\d\d?:)`)
 	digitStart  = regexp.MustCompile(`\b\d`)
@@ -84,7 +85,7 @@ const headRows = 200
 
 // Parse reads a decoded text whose cells are separated by commas, semicolons, tabs, bars or spaces.
 func Parse(text string) (*Table, error) {
-	text = lineEnds.Replace(text) + "\n"
+	text = plainBlanks.Replace(strings.ToValidUTF8(text, "\ufffd")) + "\n"
 	t, most := &Table{}, 0
 	for _, separator := range ",;\t| " {
 		if separator == ' ' && most > 0 {

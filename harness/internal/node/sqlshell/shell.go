@@ -19,6 +19,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfile"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/query/parse"
 )
@@ -126,6 +127,14 @@ func runSQL(ctx context.Context, c *cli.Console, self *cli.Command, args []strin
 		return cli.StatusMiss
 	}
 	return cli.StatusOK
+}
+
+func readScript(in io.Reader) (string, error) {
+	script, err := io.ReadAll(in)
+	if err != nil {
+		return "", err
+	}
+	return textfile.Decode(script)
 }
 
 // readUntil calls read in a goroutine and returns its result, or an error if ctx ends first. read then continues in

@@ -11,8 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfile"
 )
 
 // insideElement matches the line breaks within a client or a fault.
@@ -33,8 +32,9 @@ func Read(path string) (s Scenario, err error) {
 	if err != nil {
 		return s, err
 	}
-	if b, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), b); err == nil {
-		err = s.decode(b)
+	text, err := textfile.Decode(b)
+	if err == nil {
+		err = s.decode([]byte(text))
 	}
 	if err == nil {
 		err = s.check()

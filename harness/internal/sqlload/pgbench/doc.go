@@ -30,7 +30,7 @@
 //
 //   - \shell and \setshell are refused: a workload does not run programs.
 //   - A retry begins after the script's last commit, not at its top: no transaction is committed twice.
-//   - A script may be saved as UTF-8 with a byte-order mark or as UTF-16, with any kind of line end.
+//   - A script may be saved as UTF-8 or UTF-16 with a byte-order mark.
 //
 // # Concurrency
 //

@@ -67,7 +67,7 @@ func (l *lexer) rest() string {
 	if end < 0 {
 		end = len(l.src) - l.pos
 	}
-	text := strings.TrimSpace(l.src[l.pos : l.pos+end])
+	text := strings.Trim(l.src[l.pos:l.pos+end], blanks)
 	l.pos += end
 	return text
 }

@@ -16,7 +16,7 @@ func ParseRows(name, text string, line int) (*Script, error) {
 	p := parser{script: &Script{Name: name}, sql: sqlLexer{src: text}, line: line}
 	for p.sql.pos < len(text) {
 		row, _, _ := strings.Cut(text[p.sql.pos:], "\n")
-		trimmed := strings.TrimSpace(row)
+		trimmed := strings.Trim(row, blanks)
 		switch {
 		case strings.HasPrefix(trimmed, `\`):
 			p.sql.pos += strings.IndexByte(row, '\\') + 1
@@ -28,7 +28,7 @@ func ParseRows(name, text string, line int) (*Script, error) {
 		case trimmed != "" && !strings.HasPrefix(trimmed, "--"):
 			columns := strings.Split(trimmed, "|")
 			for i, c := range columns {
-				if columns[i] = strings.TrimSpace(c); columns[i] == "null" {
+				if columns[i] = strings.Trim(c, blanks); columns[i] == "null" {
 					columns[i] = `\N`
 				}
 			}

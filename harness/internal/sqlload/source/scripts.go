@@ -11,9 +11,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfile"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/workload"
 	"github.com/phantomdb/phantomdb/harness/load"
@@ -186,15 +185,9 @@ func decodeText(path string, r io.Reader) (string, error) {
 	if len(file) > maxScriptBytes {
 		return "", fmt.Errorf("%s: expected a script of at most %d bytes", path, maxScriptBytes)
 	}
-	text, err := benchtext.Decode(file)
+	text, err := textfile.Decode(file)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", path, err)
-	}
-	if strings.ContainsRune(text, utf8.RuneError) && !strings.ContainsRune(string(file), utf8.RuneError) {
-		return "", fmt.Errorf("%s: not in UTF-8 or UTF-16", path)
-	}
-	if !strings.Contains(text, "\n") { // otherwise a CR alone may be data in a string
-		text = strings.ReplaceAll(text, "\r", "\n")
 	}
 	return text, nil
 }

@@ -11,7 +11,7 @@ import (
 const Guess = "/*guess*/"
 
 // guessList is the line in which 0.4.0 has named the guesses of a script.
-var guessList = regexp.MustCompile(`(?m)^-- Guessed: .*`)
+var guessList = regexp.MustCompile(`(?m)^-- Guessed: [^\r\n]*`)
 
 // markGuesses marks the guesses in a script of 0.4.0, whose last line is its statement.
 func markGuesses(script string) string {
@@ -19,7 +19,7 @@ func markGuesses(script string) string {
 	if list == "" {
 		return script
 	}
-	last := strings.LastIndexByte(strings.TrimRight(script, " \n"), '\n') + 1
+	last := strings.LastIndexByte(strings.TrimRight(script, " \r\n"), '\n') + 1
 	var marked strings.Builder
 	for kind, value := range sqllex.All(script[last:]) {
 		if kind != sqllex.Other && kind != sqllex.Space && strings.Contains(list+",", " = "+value+",") {

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 )
 
@@ -81,7 +82,7 @@ func Parse(file, text string) (*Workload, error) {
 	if ending := path.Ext(w.Name); strings.EqualFold(ending, Ending) {
 		w.Name = strings.TrimSuffix(w.Name, ending)
 	}
-	about, sections := splitSections(strings.ReplaceAll(text, "\r\n", "\n"))
+	about, sections := splitSections(text)
 	w.About = about
 	for _, s := range sections {
 		if err := w.addSection(file, s); err != nil {
@@ -224,17 +225,25 @@ func (w *Workload) Mix(name string) (Mix, error) {
 	return Mix{}, fmt.Errorf("%s has no mix %s: expected one of %s", w.Name, name, strings.Join(names, ", "))
 }
 
-// logicalLines returns the non-empty lines, without comments. An indented line continues the previous one.
+// logicalLines returns the non-empty lines, without comments. An indented line continues the previous one. It follows the lexemes of SQL,
+// so that a literal in a check keeps its blanks and line ends.
 func logicalLines(text string) (all []string) {
-	for line := range strings.Lines(text) {
-		trimmed := strings.TrimSpace(line)
+	gap := "\n" // the blanks since the last lexeme
+	for kind, lexeme := range sqllex.All(text) {
 		switch {
-		case trimmed == "" || strings.HasPrefix(trimmed, "--"):
-		case len(all) > 0 && strings.IndexByte(" \t", line[0]) >= 0:
-			all[len(all)-1] += " " + trimmed
+		case kind == sqllex.Space:
+			gap += lexeme
+			continue
+		case strings.HasPrefix(lexeme, "--"):
+			continue
+		case len(all) == 0 || strings.HasSuffix(gap, "\n"):
+			all = append(all, lexeme)
+		case strings.Contains(gap, "\n"):
+			all[len(all)-1] += " " + lexeme
 		default:
-			all = append(all, trimmed)
+			all[len(all)-1] += gap + lexeme
 		}
+		gap = ""
 	}
 	return all
 }
