@@ -95,7 +95,8 @@ func (b *Bottleneck) words() (summary, next string) {
 		return "Commits wait for the sync of the log" + on + ".", "Use a disk with faster syncs, or commit less often."
 	case KindNetwork:
 		if isPostgreSQL {
-			return "Commits wait for a standby.", "Shorten the round trip to the synchronous standby, or commit less often."
+			return "Statements wait for a standby, a foreign server or parallel workers.",
+				"Shorten the round trip to a synchronous standby or a foreign server, and make fewer of them. For parallel workers, read fewer rows."
 		}
 		if !b.isOfLinks() {
 			return "Operations wait until other nodes have done their part: for rounds of messages, or in polls.",

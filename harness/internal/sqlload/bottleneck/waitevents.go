@@ -88,8 +88,8 @@ func (w *Waits) count(class, event, query string) {
 func stateOfWaitEvent(class, event string) accounting.State {
 	event = strings.ToLower(event) // PostgreSQL 17 writes Wal for WAL
 	switch {
-	case event == "syncrep":
-		return accounting.OtherNodes
+	case class == "":
+		return accounting.Running
 	case (class == "IO" && strings.HasPrefix(event, "wal")) || event == "walwrite" || event == "xactgroupupdate":
 		return accounting.LogSync
 	case class == "IO" || event == "bufferio": // writes of data and temporary files also make room for rows that are read
@@ -101,7 +101,7 @@ func stateOfWaitEvent(class, event string) accounting.State {
 	case class == "Client":
 		return accounting.Client
 	}
-	return accounting.Running // or it waits for its parallel workers, which run
+	return accounting.OtherNodes // a standby, the server of a foreign table, or another process such as a parallel worker
 }
 
 // minSamples is the least number of samples for an account: the standard error of a share is then below 0.12, even with one session.

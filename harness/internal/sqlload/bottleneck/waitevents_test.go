@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 )
 
@@ -46,4 +47,11 @@ func TestSessionsOfAllAddressesBelongToTheLoad(t *testing.T) {
 	}
 	require.Empty(t, blockerFor(configs))
 	require.Contains(t, blockerFor(configs[1:]), "(first) held the lock")
+}
+
+func TestOnlyASessionWithoutAWaitEventIsRunning(t *testing.T) {
+	require.Equal(t, accounting.Running, stateOfWaitEvent("", ""))
+	for _, wait := range [][2]string{{"Extension", "Extension"}, {"Extension", "PostgresFdwGetResult"}, {"IPC", "AppendReady"}, {"IPC", "SyncRep"}, {"Later", "Version"}} {
+		require.Equal(t, accounting.OtherNodes, stateOfWaitEvent(wait[0], wait[1]), wait)
+	}
 }
