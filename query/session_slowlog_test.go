@@ -2,6 +2,7 @@ package query_test
 
 import (
 	"bytes"
+	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
@@ -118,5 +119,29 @@ func TestStatementCostsOfTheCluster(t *testing.T) {
 				require.Equal(t, "t", shown(s, "abs(stddev_exec_time - (max_exec_time - min_exec_time) / 2) < 0.001"))
 			}
 		}
+	})
+}
+
+// A reader must not take the listed statements for all: the calls of the others have a row without a query, on every node.
+func TestOmittedStatementsAreCounted(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootForwarding(t)
+		omitted := func() string {
+			return sqltest.FirstColumn(t, w.near, "select coalesce(sum(calls), 0) from pg_stat_statements where query is null")
+		}
+		wide := func(bytes int) string {
+			return "select 1 where true" + strings.Repeat(" and current_user is not null", bytes/29)
+		}
+		sqltest.RunEach(t, w.far, wide(6<<10), "-- nothing")
+		require.Equal(t, "0", omitted())
+		sqltest.RunEach(t, w.far, wide(70<<10))
+		require.Equal(t, "1", omitted())
+		run(t, w.near, "select pg_stat_statements_reset()")
+		require.Equal(t, "0", omitted())
+		for i := range 5000 {
+			run(t, w.far, fmt.Sprintf("select 1 as a%d", i))
+		}
+		run(t, w.far, "select 1 as last")
+		require.Equal(t, "250", omitted())
 	})
 }

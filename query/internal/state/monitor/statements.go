@@ -21,15 +21,19 @@ import (
 const (
 	// maxStatementStatistics is the maximum number of entries in pg_stat_statements, like pg_stat_statements.max of PostgreSQL.
 	maxStatementStatistics = 5000
-	// maxStatementText bounds the query string of each in bytes. Longer ones are not counted.
-	maxStatementText = 4 << 10
+	// maxStatementText bounds the query string of each in bytes, and maxStatementTexts those of all. An ORM names each column of a join.
+	maxStatementText, maxStatementTexts = 64 << 10, 20 << 20
 )
 
 // Statements counts the statements of a node for pg_stat_statements. Those that differ only in their constants are one.
 type Statements struct {
-	mu    sync.RWMutex
-	byKey map[string]*StatementCount // by user, database and parse.Scanner.Text
-	reset time.Time
+	mu       sync.RWMutex
+	byKey    map[string]*StatementCount // by user, database and parse.Scanner.Text
+	keyBytes int                        // of byKey
+	reset    time.Time
+	// omitted has the calls of the statements that have no entry, or no longer, by user and database. Without them, a reader would
+	// take the listed statements for all.
+	omitted map[statementID]callSums
 	// evicted counts how often the least used statements were removed.
 	evicted int
 	// unlisted has the time of the statements that have no entry, or no longer.
@@ -47,7 +51,7 @@ type statementID struct {
 // A statementReport is what a node knows of a statement.
 type statementReport struct {
 	statementID
-	Shown string
+	Shown string // empty for the omitted calls
 	callSums
 }
 
@@ -114,7 +118,7 @@ func (c *Statements) Find(login uint32, database string, scan *parse.Scanner, ke
 }
 
 // Count adds a call to its statement, and returns the entry of that. entry is an earlier result of Find, or nil. There is no entry if the
-// query string is empty, cannot be scanned or exceeds maxStatementText.
+// query string is empty, cannot be scanned or exceeds maxStatementText. The call then counts as omitted, unless it is empty.
 func (c *Statements) Count(call *Call, entry *StatementCount, key []byte) (*StatementCount, []byte) {
 	if entry != nil && entry.count(call) {
 		return entry, key
@@ -130,8 +134,28 @@ func (c *Statements) Count(call *Call, entry *StatementCount, key []byte) (*Stat
 			return entry, key
 		}
 	}
+	if isEmpty := isScanned && len(call.Scan.Text()) == 0; !isEmpty && !call.HasFailed {
+		c.mu.Lock()
+		c.omit(call.Login, call.Database, new(call.sums()))
+		c.mu.Unlock()
+	}
 	c.AddTime(nil, call.Timing)
 	return nil, key
+}
+
+func (call *Call) sums() callSums {
+	return callSums{Calls: 1, Rows: int64(call.Rows), Total: call.Took, Min: call.Took, Max: call.Took, Cost: call.Cost}
+}
+
+// omit counts calls without their statement. The caller holds mu.
+func (c *Statements) omit(login uint32, database string, calls *callSums) {
+	if c.omitted == nil {
+		c.omitted = map[statementID]callSums{}
+	}
+	id := statementID{Login: login, Database: database}
+	sums := c.omitted[id]
+	sums.merge(calls)
+	c.omitted[id] = sums
 }
 
 // count adds a call, unless the entry has been removed.
@@ -146,7 +170,7 @@ func (o *StatementCount) count(call *Call) bool {
 		o.runs++
 	}
 	if !call.HasFailed {
-		o.merge(&callSums{Calls: 1, Rows: int64(call.Rows), Total: call.Took, Min: call.Took, Max: call.Took, Cost: call.Cost})
+		o.merge(new(call.sums()))
 	}
 	return true
 }
@@ -167,10 +191,11 @@ func (c *Statements) countersFor(call *Call, key string) *StatementCount {
 	if c.byKey == nil {
 		c.byKey = map[string]*StatementCount{}
 	}
-	if len(c.byKey) >= maxStatementStatistics {
+	for len(c.byKey) >= maxStatementStatistics || c.keyBytes > maxStatementTexts {
 		c.evict()
 	}
 	c.byKey[key] = entry
+	c.keyBytes += len(key)
 	return entry
 }
 
@@ -186,8 +211,13 @@ func (c *Statements) evict() {
 	}
 	sorting.Func(all, func(a, b ranked) int { return cmp.Compare(a.calls, b.calls) })
 	for _, rare := range all[:len(all)/20] {
-		c.unlist(c.byKey[rare.key])
+		entry := c.byKey[rare.key]
+		c.unlist(entry)
+		if entry.Calls > 0 { // which no longer change
+			c.omit(entry.Login, entry.Database, &entry.callSums)
+		}
 		delete(c.byKey, rare.key)
+		c.keyBytes -= len(rare.key)
 	}
 	c.evicted++
 }
@@ -199,7 +229,8 @@ func (c *Statements) clear() {
 	for _, entry := range c.byKey {
 		c.unlist(entry)
 	}
-	c.byKey, c.reset, c.evicted = nil, time.Now(), 0
+	c.byKey, c.keyBytes, c.omitted = nil, 0, nil
+	c.reset, c.evicted = time.Now(), 0
 }
 
 func (o *StatementCount) callCount() int64 {
@@ -226,8 +257,11 @@ func normalizedSQL(sql string, scan *parse.Scanner) string {
 func (c *Statements) report() []statementReport {
 	c.mu.RLock()
 	entries := slices.Collect(maps.Values(c.byKey))
+	list := make([]statementReport, 0, len(entries)+len(c.omitted))
+	for id, sums := range c.omitted {
+		list = append(list, statementReport{statementID: id, callSums: sums})
+	}
 	c.mu.RUnlock()
-	list := make([]statementReport, 0, len(entries))
 	for _, o := range entries {
 		o.mu.Lock()
 		if o.Calls > 0 { // otherwise it has only failed, or Count is about to add the first

@@ -74,7 +74,9 @@ func (s *statementReport) row(v Viewer) map[string]any {
 		"max_exec_time": milliseconds(s.Max), "mean_exec_time": s.mean(), "stddev_exec_time": math.Sqrt(s.Squares / float64(s.Calls)),
 		"round_trips": s.Cost.RoundTrips, "retries": s.Cost.Retries, "lock_waits": s.Cost.LockWaits, "lock_wait_time": milliseconds(s.Cost.LockWait),
 	}
-	if v.hasPrivilegesOf(s.Login, monitorRole) {
+	if s.Shown == "" { // as in PostgreSQL, when it has discarded the text
+		r["query"] = nil
+	} else if v.hasPrivilegesOf(s.Login, monitorRole) {
 		r["queryid"], r["query"] = s.ID, s.Shown
 	}
 	return r
