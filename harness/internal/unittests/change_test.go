@@ -84,3 +84,10 @@ func TestChangeNamesMissingTags(t *testing.T) {
 	}
 	require.Empty(t, target.MissingTags("a_windows_test.go", []byte("//go:build heavy\n\npackage a\n")))
 }
+
+// The parser may be older than the module's Go.
+func TestChangeListsFilesThatDoNotParse(t *testing.T) {
+	const later = "func (T) Fill[E any]() for { return Size }"
+	require.Equal(t, []string{"a/a.go"}, analyzeEdit(t, later, later).Unparsed)
+	require.Empty(t, analyzeEdit(t, later, "").Unparsed)
+}

@@ -36,6 +36,9 @@ type Change struct {
 	Opaque map[string]bool
 	// Edited are the Go files in which a declaration has changed.
 	Edited map[string]bool
+	// Unparsed are the Go files of the head that this program's parser refuses, as it does the syntax of a later Go. They may use
+	// anything, so every change touches them.
+	Unparsed []string
 	// Sites are the blocks of the touched functions. The index of a site is that of its counter.
 	Sites []Site
 
@@ -79,12 +82,14 @@ func Analyze(base, head Tree, changed []string) *Change {
 		trees:  [2]Tree{base, head}, origins: map[symbol]map[string]bool{}, byPath: map[string]string{},
 		isNew: map[symbol]bool{}, isUsed: map[symbol]bool{},
 	}
-	for name := range head.Checksums {
+	for _, name := range sorting.Keys(head.Checksums) {
 		if f := parseIn(head, name); f != nil {
 			a.files[name] = f
 			if !strings.HasSuffix(f.Package, "_test") {
 				a.byPath[head.ImportPaths[path.Dir(name)]] = packageOf(name, f)
 			}
+		} else if path.Ext(name) == ".go" && exists(head.Path(name)) { // the name of a module can end in .go too
+			a.Unparsed = append(a.Unparsed, name)
 		}
 	}
 	a.compareDeclarations()
@@ -103,7 +108,7 @@ func parseIn(t Tree, name string) *File {
 	if err != nil {
 		return nil
 	}
-	f, _ := Parse(source) // the compiler reports the error
+	f, _ := Parse(source) // Analyze takes it for opaque or unparsed
 	return f
 }
 

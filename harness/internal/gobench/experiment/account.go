@@ -74,8 +74,8 @@ func (m *Experiment) Account(ctx context.Context) Account {
 // measures reports whether a compared benchmark executes the change of a name. Without counters, each one that is built from it may.
 func (a *accountant) measures(name string) bool {
 	return slices.ContainsFunc(a.compared, func(c *candidate) bool {
-		if a.diff.Opaque[name] || len(c.Sites) == 0 {
-			return a.mayRun(c.Pkg, name) && (a.diff.Opaque[name] || !a.SelectsChanged || a.isUncounted(c.Pkg))
+		if isOpaque := a.isOpaque(c.Pkg, name); isOpaque || len(c.Sites) == 0 {
+			return a.mayRun(c.Pkg, name) && (isOpaque || !a.SelectsChanged || a.isUncounted(c.Pkg))
 		}
 		return slices.ContainsFunc(c.Sites, func(site int) bool { return slices.Contains(a.diff.Sites[site].Origins, name) })
 	})
@@ -83,9 +83,14 @@ func (a *accountant) measures(name string) bool {
 
 func (a *accountant) isUncounted(pkg string) bool { return !slices.Contains(a.selection.Surveyed, pkg) }
 
+// isOpaque reports whether counters cannot follow the change of a name in the binary of a package.
+func (a *accountant) isOpaque(pkg, name string) bool {
+	return a.diff.Opaque[name] || (a.diff.Edited[name] && a.hasUnparsed(a.Sides[1].Binaries[pkg]))
+}
+
 // mayRun reports whether the binary of a package has changed code of a name.
 func (a *accountant) mayRun(pkg, name string) bool {
-	return (a.diff.Opaque[name] && a.isBuiltFrom(pkg, name)) || slices.ContainsFunc(a.sitesOf[name], func(s change.Site) bool { return a.isBuiltFrom(pkg, s.File) })
+	return (a.isOpaque(pkg, name) && a.isBuiltFrom(pkg, name)) || slices.ContainsFunc(a.sitesOf[name], func(s change.Site) bool { return a.isBuiltFrom(pkg, s.File) })
 }
 
 func (a *accountant) accountFor(name string) gate.ChangedFile {

@@ -9,11 +9,13 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/change"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
@@ -205,8 +207,16 @@ func (m *Experiment) analyzeChange() {
 	}
 	m.diff.names = slices.Compact(sorting.Copy(m.diff.names))
 	m.diff.Change = change.Analyze(trees[0], trees[1], m.diff.names)
+	if len(m.diff.Unparsed) > 0 && m.SelectsChanged {
+		m.Remark("every change counts for the benchmarks that are built from %s, which the parser of %s refuses", textfmt.ListFirst(m.diff.Unparsed, 3), runtime.Version())
+	}
 	for _, b := range m.Sides[1].Binaries {
 		var inputs []string
+		if m.hasUnparsed(b) { // it may read any data file
+			inputs = slices.DeleteFunc(slices.Clone(m.diff.names), func(name string) bool {
+				return change.IsTest(name) || change.IsModuleFile(name) || m.diff.sources[name] || path.Ext(name) == ".go"
+			})
+		}
 		for _, site := range m.diff.Sites {
 			if site.IsCaller || b.Sources[site.File] == "" {
 				continue

@@ -103,7 +103,7 @@ func (m *Experiment) concerns(b *runner.Binary) (hasSites, isOpaque bool) {
 	case base.Fingerprint == b.Fingerprint:
 		return false, false
 	default:
-		isOpaque = m.diff == nil || b.IsBroken || base.GoVersion != b.GoVersion
+		isOpaque = m.diff == nil || b.IsBroken || base.GoVersion != b.GoVersion || m.hasUnparsed(b)
 	}
 	if m.diff == nil {
 		return false, isOpaque
@@ -112,6 +112,11 @@ func (m *Experiment) concerns(b *runner.Binary) (hasSites, isOpaque bool) {
 		isOpaque = isOpaque || base.Sources[name] != b.Sources[name]
 	}
 	return slices.ContainsFunc(m.diff.Sites, func(s change.Site) bool { return b.Sources[s.File] != "" }), isOpaque
+}
+
+// hasUnparsed reports whether a binary of the head, which may be nil, is built from a file that every change touches.
+func (m *Experiment) hasUnparsed(b *runner.Binary) bool {
+	return b != nil && slices.ContainsFunc(m.diff.Unparsed, func(name string) bool { return b.Sources[name] != "" })
 }
 
 // isBuiltFrom reports whether a name is among the sources of a package on either side.

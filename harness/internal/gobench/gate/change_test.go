@@ -211,6 +211,10 @@ func TestEachKindOfChangeIsFound(t *testing.T) {
 			"flag_test.go":  "package shop\n\nimport \"flag\"\n\nvar size = flag.Int(\"size\", 1, \"\")\n",
 			"api/a_test.go": strings.Replace(benchmarks("api", "Serve shop.Order(1)"), "\n", "\nimport \"example.com/shop\"\n", 1),
 		}, []string{"--args=-size 7", "--all"}, cli.StatusOK, `equivalent +allocs/op +7 +7 `},
+		"tests that do not parse": {map[string]string{
+			"shop.go": library("shop", "-func Order() { Fill(1) }\n+func Order(n int) { Fill(n) }\n"), "shop_test.go": benchmarks("shop", "-Order Order()\n+Order Order(1)"),
+			"later_test.go": "//go:build go1.999\n\npackage shop\n\nfunc later syntax\n",
+		}, nil, cli.StatusMissing, `Order: the benchmark has changed`},
 		"leak": {map[string]string{
 			"shop.go": library("shop", "var open [][]byte\n\nfunc Order() {\nsink = make([]byte, 4096)\n+open = append(open, sink)\n}\n"), "shop_test.go": order,
 		}, nil, cli.StatusMiss, `(?s)regress +kept-B/op +0 +4\d\d\d .*live heap of shop.Order: `},
@@ -275,5 +279,23 @@ func TestShardsMergeIntoOneVerdict(t *testing.T) {
 		_, errs, status := x.gate(t.Context(), append([]string{"--merge", "--out", t.TempDir()}, dirs...)...)
 		require.Equal(t, cli.StatusBadInput, status)
 		require.Contains(t, errs, want)
+	}
+}
+
+// The gate may be older than the module's Go. Here an overlay lets the go command build a file that the gate cannot parse.
+func TestEveryChangeTouchesAFileThatDoesNotParse(t *testing.T) {
+	slowtest.Mark(t)
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -overlay=overlay.json")
+	for changed, text := range map[string]string{"limits.go": "package shop\n\n-const crates = 1\n+const crates = 3\n", "crates.txt": "a\n+bc\n"} {
+		files := map[string]string{
+			"shop.go": library("shop", ""), "shop_test.go": benchmarks("shop", "Order Order()"), "limits.go": "package shop\n\nconst crates = 1\n", "crates.txt": "a\n",
+			"order.go": "package shop\n\nimport \"os\"\n\nfunc later syntax\n", "overlay.json": `{"Replace": {"order.go": "order.txt"}}`,
+			"order.txt": "package shop\n\nimport \"os\"\n\nvar list, _ = os.ReadFile(\"crates.txt\")\n\nfunc Order() { Fill(crates * len(list)) }\n",
+		}
+		files[changed] = text
+		commitChange(t, files)
+		r, out := judgeChange(t, "--no-turns", "--layouts=1")
+		require.Equal(t, map[string]gate.Verdict{"Order": gate.Regress}, outcomes(r), out)
+		require.Contains(t, out, "every change counts for the benchmarks that are built from order.go")
 	}
 }

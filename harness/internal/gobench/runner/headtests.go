@@ -132,7 +132,10 @@ func blankUnusedImports(files overlay, dir, messages string) (hasChanged bool) {
 
 // benchmarkText returns the test code that a benchmark function may run, without comments and formatting.
 func benchmarkText(dir, function string) string {
-	files, _ := pruneTests(dir, []string{function}) // a side without tests has no text
+	files, err := pruneTests(dir, []string{function})
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // a side without tests has no text
+		return dir // it is unlike that of the other side, as tests that do not parse may be
+	}
 	var texts []string
 	for _, source := range files {
 		if f, err := change.Parse(source); err == nil {
