@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 )
 
 // skipMark begins the harness's comment line on a case that was not measured.
@@ -46,14 +48,14 @@ func (p *parser) parseMessage() {
 		p.reportFailure()
 		p.endPackage()
 	case strings.HasPrefix(line, "panic: "), strings.HasPrefix(line, "fatal error: "):
-		s.panic = cmp.Or(s.panic, truncate(line))
+		s.panic = cmp.Or(s.panic, truncate(publish.Message(line)))
 	case strings.HasPrefix(line, IncompleteMark):
 		s.open = 0 // reported for the whole section
 		p.addProblem(Interrupted, n, "the run is incomplete: %s", strings.TrimPrefix(line, IncompleteMark))
 	case strings.Contains(line, skipMark):
 		_, rest, _ := strings.Cut(line, skipMark)
 		name, why, _ := strings.Cut(rest, ": ")
-		p.table.set.Skips = append(p.table.set.Skips, Skip{Package: s.pkg, Name: name, Why: why, File: p.table.File, Line: n})
+		p.table.set.Skips = append(p.table.set.Skips, Skip{Package: s.pkg, Name: name, Why: publish.Message(why), File: p.table.File, Line: n})
 	case strings.HasPrefix(line, "--- FAIL: "):
 		p.addProblem(Failed, n, "%s failed: expected it to pass", textAfter(line, "--- FAIL: "))
 	case strings.HasPrefix(line, "Benchmark") && p.line.Cut:
@@ -170,6 +172,7 @@ func textAfter(line, prefix string) string {
 // truncate shortens a line for a message.
 func truncate(s string) string {
 	const most = 80
+	s = publish.WithoutCredentials(s)
 	if len(s) > most {
 		return s[:most] + "..."
 	}

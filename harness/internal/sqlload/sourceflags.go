@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/datacheck"
@@ -130,7 +131,7 @@ func (p *arguments) workloadArgs() []string {
 		args = append(args, "--random-seed", fmt.Sprint(p.Options.Seed))
 	}
 	for _, name := range sorting.Keys(p.Options.Variables) {
-		args = append(args, "-D", name+"="+p.Options.Variables[name])
+		args = append(args, "-D", publish.Variable(name, p.Options.Variables[name]))
 	}
 	return args
 }

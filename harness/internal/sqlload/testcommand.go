@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/phantomdb/phantomdb/harness/internal/finding"
-
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/finding"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/source"
 )
 
@@ -45,7 +45,7 @@ func (p *arguments) testCommand(t finding.Test) string {
 		where = append(where, "--generators", p.generators.String())
 	}
 	for _, address := range p.metricsAddresses {
-		where = append(where, "--metrics", address)
+		where = append(where, "--metrics", publish.WithoutCredentials(address))
 	}
 	line := program.Line() + " load " + textfmt.ShellWords(slices.Concat(args, where, t.Flags)...)
 	if t.Options != "" {

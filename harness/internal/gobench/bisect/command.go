@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/experiment"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
@@ -67,12 +68,12 @@ type bisectSpec struct {
 	culprits, layouts             int
 	fixedLength                   bool
 	json                          cli.Format
-	args                          []string // all arguments, to print the command
+	args                          []string // the arguments, as the results may have them
 }
 
 // parseBisect parses and validates the flags and arguments of the bisect command. It also prints the error that it returns.
 func parseBisect(c *cli.Console, self *cli.Command, args []string) (*bisectSpec, error) {
-	s := &bisectSpec{args: args, Options: experiment.Options{Plan: gate.DefaultPlan(), Benchtime: longestRun.String()}}
+	s := &bisectSpec{Options: experiment.Options{Plan: gate.DefaultPlan(), Benchtime: longestRun.String()}}
 	fs := flag.NewFlagSet("bisect", flag.ContinueOnError)
 	fs.Var((*runner.BenchPattern)(&s.Bench), "bench", "bisect the benchmarks that match this `regexp`; default: those that gate measures")
 	fs.StringVar(&s.Packages, "packages", "", "`packages` of --bench, separated by commas; default: ./...")
@@ -107,6 +108,7 @@ func parseBisect(c *cli.Console, self *cli.Command, args []string) (*bisectSpec,
 		return nil, err
 	}
 	fs.Visit(func(f *flag.Flag) { s.fixedLength = s.fixedLength || f.Name == "benchtime" })
+	s.args = publish.Arguments(fs, args)
 	s.good, s.bad = revisions[0], append(revisions, "HEAD")[1]
 	return s, nil
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 	"github.com/phantomdb/phantomdb/harness/measure"
@@ -144,8 +145,11 @@ func (j *Journal) add(line *JournalLine) {
 	j.byCase[b] = append(j.byCase[b], line)
 }
 
-// Append appends a line to the file, without a sync, and to j.Lines.
+// Append appends a line to the file, without a sync, and to j.Lines. Of its texts it keeps only the results.
 func (j *Journal) Append(line *JournalLine) error {
+	for side, output := range line.Texts {
+		line.Texts[side] = publish.Results(string(results.ToPlainText([]byte(output))))
+	}
 	text, err := json.Marshal(line)
 	if err == nil {
 		_, err = j.f.Write(append(text, '\n'))

@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/experiment"
@@ -119,12 +120,12 @@ type gateSpec struct {
 	json            cli.Format
 	confirmFailures bool
 	given           map[string]bool // flags that the user set
-	args            []string        // all arguments, to print the command
+	args            []string        // the arguments, as the results may have them
 }
 
 // parseGate parses and validates the flags and arguments of the gate command. It also prints the error that it returns.
 func parseGate(c *cli.Console, self *cli.Command, args []string) (*gateSpec, error) {
-	s := &gateSpec{Options: experiment.Options{Plan: gate.DefaultPlan(), Benchtime: maxRunLength.String(), JudgesChange: true}, failOn: threshold.FailOnAll, args: args}
+	s := &gateSpec{Options: experiment.Options{Plan: gate.DefaultPlan(), Benchtime: maxRunLength.String(), JudgesChange: true}, failOn: threshold.FailOnAll}
 	fs := flag.NewFlagSet("gate", flag.ContinueOnError)
 	fs.Var((*runner.BenchPattern)(&s.Bench), "bench", "measure the benchmarks that match this `regexp`; default: those of testdata/gate, or those that execute the change")
 	fs.StringVar(&s.Packages, "packages", "", "`packages` of --bench, separated by commas; default: ./...")
@@ -174,7 +175,7 @@ func parseGate(c *cli.Console, self *cli.Command, args []string) (*gateSpec, err
 		cli.Complain(c, "gate", err)
 		return nil, err
 	}
-	s.given = map[string]bool{}
+	s.given, s.args = map[string]bool{}, publish.Arguments(fs, args)
 	fs.Visit(func(f *flag.Flag) { s.given[f.Name] = true })
 	sides = append(sides, "", "")
 	s.base, s.head = sides[0], sides[1]
@@ -234,7 +235,7 @@ func (m *gateRun) failedRowsCommand(rows []*gate.Row) string {
 	}
 	for _, f := range [][2]string{{"prepare", m.spec.prepare}, {"tags", m.Tags}, {"cpu", (*processorsFlag)(&m.Processors).String()}, {"args", (*argsFlag)(&m.Args).String()}} {
 		if f[1] != "" {
-			args = append(args, "--"+f[0]+"="+f[1])
+			args = append(args, publish.Flag(f[0], f[1]))
 		}
 	}
 	if m.spec.failOn != threshold.FailOnAll {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 )
 
 func main() {
@@ -32,6 +33,10 @@ func main() {
 // its outputs. It rewrites summary.md in the folder, and returns the step's exit status. failOn says what fails it.
 // prefix precedes the file name in annotations.
 func reportGate(out io.Writer, getenv func(string) string, failOn, folder, prefix string) (int, error) {
+	log, err := publishLog(filepath.Join(folder, "log.txt"), getenv)
+	if err != nil {
+		return 0, err
+	}
 	record, err := readRecord[gate.Record](filepath.Join(folder, "gate.json"))
 	if err != nil {
 		return 0, err
@@ -47,15 +52,11 @@ func reportGate(out io.Writer, getenv func(string) string, failOn, folder, prefi
 		record = &gate.Record{Status: ofSQL.Status}
 		v.judgeSQL(ofSQL)
 	case record == nil:
-		log, err := os.ReadFile(filepath.Join(folder, "log.txt"))
-		if err != nil {
-			return 0, err
-		}
-		if err := os.WriteFile(summary, []byte(unmeasuredSummary(string(log))), 0o666); err != nil {
+		if err := os.WriteFile(summary, []byte(unmeasuredSummary(log)), 0o666); err != nil {
 			return 0, err
 		}
 		record = &gate.Record{Status: cli.StatusBadInput}
-		v.setUnmeasured(string(log))
+		v.setUnmeasured(log)
 	default:
 		v.judge(record)
 	}
@@ -78,6 +79,19 @@ func reportGate(out io.Writer, getenv func(string) string, failOn, folder, prefi
 	return v.status, errors.Join(
 		appendTo(getenv("GITHUB_STEP_SUMMARY"), truncateSummary(string(text)+v.warningNote())),
 		appendTo(getenv("GITHUB_OUTPUT"), outputs))
+}
+
+// publishLog returns the log of the gate, and rewrites it for the artifact. GitHub hides secrets only in its own log, and an error about an
+// input repeats that input. There is no log if the action had nothing to judge.
+func publishLog(file string, getenv func(string) string) (string, error) {
+	text, err := os.ReadFile(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	} else if err != nil {
+		return "", err
+	}
+	log := publish.Message(string(text), getenv("BENCHGATE_ARGS"), getenv("BENCHGATE_PREPARE"), getenv("BENCHGATE_MIGRATE"), getenv("BENCHGATE_MIGRATE_ENV"))
+	return log, os.WriteFile(file, []byte(log), 0o666)
 }
 
 // outFlag matches the --out that gate.sh gives a gate, in this job or in a shard.

@@ -152,3 +152,22 @@ func TestLongSummaryIsCut(t *testing.T) {
 	require.LessOrEqual(t, len(text), 1<<20)
 	require.True(t, strings.HasSuffix(string(text), "| a row |\n\n\nThe artifact of this run has the rest.\n"))
 }
+
+// GitHub hides secrets in its log, but not in a summary, a comment or an artifact.
+func TestErrorAboutAnInputPublishesNoValue(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("SHOP_KEY", "planted-in-a-variable")
+	const args = "-test.v -key=planted-in-a-flag"
+	log := `invalid value "` + args + `" for --args; planted-in-a-variable; postgres://me:planted@db1`
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "log.txt"), []byte(log), 0o600))
+	variables := map[string]string{"BENCHGATE_ARGS": args, "GITHUB_STEP_SUMMARY": filepath.Join(dir, "step.md")}
+	var annotations strings.Builder
+	_, err := reportGate(&annotations, func(name string) string { return variables[name] }, "all", dir, "")
+	require.NoError(t, err)
+	require.NotContains(t, annotations.String(), "planted")
+	for _, name := range []string{"log.txt", "summary.md", "step.md"} {
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		require.NoError(t, err)
+		require.Contains(t, string(text), `invalid value "-test.v -key=?" for --args; $SHOP_KEY; postgres://me:?@db1`)
+	}
+}

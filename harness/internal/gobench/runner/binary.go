@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -72,8 +73,8 @@ type Invocation struct {
 	CPU *time.Duration
 }
 
-// Run returns the output of a benchmark, also that of a failed process. An error means that ctx has ended, or that the process
-// did not start or was killed.
+// Run returns the output of a benchmark, also that of a failed process, without the values that it was given. An error means that
+// ctx has ended, or that the process did not start or was killed.
 func (b *Binary) Run(ctx context.Context, c *cli.Console, in Invocation) (text string, failed bool, err error) {
 	within, cancel := context.WithTimeoutCause(ctx, cmp.Or(in.Timeout, noTimeout), cli.ErrHangs)
 	defer cancel()
@@ -90,6 +91,7 @@ func (b *Binary) Run(ctx context.Context, c *cli.Console, in Invocation) (text s
 	if in.CPU != nil {
 		*in.CPU = out.CPU
 	}
+	text = publish.Output(out.String(), b.Args...)
 	// A test binary lacks the last line of go test, by which readers know whether its results are complete.
 	why := fmt.Sprint("status ", status)
 	switch {
@@ -99,10 +101,10 @@ func (b *Binary) Run(ctx context.Context, c *cli.Console, in Invocation) (text s
 		why = hangPrefix + in.Timeout.Round(time.Second).String()
 	case err != nil:
 		why = err.Error()
-	case status == 0 || failsOnlyAfterwards(out.String()):
-		return fmt.Sprintf("%sok  \t%s\n", untilPass(out.String(), status), b.Pkg), false, nil
+	case status == 0 || failsOnlyAfterwards(text):
+		return fmt.Sprintf("%sok  \t%s\n", untilPass(text, status), b.Pkg), false, nil
 	}
-	return fmt.Sprintf("%s\nFAIL\t%s\t%s\n", &out, b.Pkg, why), true, err
+	return fmt.Sprintf("%s\nFAIL\t%s\t%s\n", text, b.Pkg, why), true, err
 }
 
 // failsOnlyAfterwards reports whether all benchmarks of a process have passed, whatever TestMain has done then. Its checks are made for

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/change"
@@ -82,12 +83,12 @@ func (w *Workspace) runPrepareCommand(ctx context.Context, s *Side) error {
 	if w.Prepare == "" || t.prepared {
 		return nil
 	}
-	w.Progress.SetText("running " + w.Prepare + " for " + s.Title + ", after")
+	w.Progress.SetText("running --prepare for " + s.Title + ", after")
 	shell, flag := cli.Shell()
 	var said strings.Builder
 	status, err := w.Console.Program(s.Dir, shell)(ctx, []string{flag, w.Prepare}, s.Env, &said)
 	if err == nil && status != 0 {
-		err = fmt.Errorf("%s: status %d:\n%s", w.Prepare, status, textfmt.LastLines(said.String(), 20))
+		err = fmt.Errorf("status %d:\n%s", status, publish.Message(textfmt.LastLines(said.String(), 20), w.Prepare))
 	}
 	if t.prepared = err == nil; err != nil {
 		return fmt.Errorf("%s: --prepare: %w", s.Title, err)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 )
@@ -80,7 +81,7 @@ func (b *Binary) List(ctx context.Context, c *cli.Console, r ListRequest) (*List
 		if done := slices.Concat(l.Names, l.Skipped, sorting.Keys(l.Failed), r.Skip); len(done) > 0 && b.CanSkip() {
 			args = append(args, "-test.skip="+Pattern(done...))
 		}
-		run := &listingRun{Listing: l}
+		run := &listingRun{Listing: l, args: b.Args}
 		program := c.Program(b.dir, cmp.Or(r.File, b.File))
 		cases, status, text, err := listCases(ctx, run.watch(program, r.Patience), append(args, b.Args...), r.Env)
 		for _, x := range cases {
@@ -116,6 +117,7 @@ type listingRun struct {
 	current         string          // the latest benchmark that has begun
 	output          strings.Builder // since then
 	begun           []string
+	args            []string // the user's
 	hasEnded, hangs bool
 }
 
@@ -152,7 +154,7 @@ func (run *listingRun) follow(line string) bool {
 		return true
 	}
 	if run.output.Len() < MaxOutputBytes {
-		fmt.Fprintln(&run.output, line)
+		fmt.Fprintln(&run.output, publish.Output(line, run.args...))
 	}
 	run.hasEnded = run.hasEnded || line == "FAIL" || line == "PASS"
 	end := endLine.FindStringSubmatch(line)

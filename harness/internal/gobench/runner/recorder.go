@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -59,6 +60,7 @@ func (r *Recorder) WriteLine(text string) {
 	if r.Context.Err() != nil {
 		return
 	}
+	text = publish.Output(text)
 	r.write(text)
 	fields := strings.Fields(text)
 	switch {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/disk"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
@@ -122,7 +123,7 @@ func (v *validation) runStep(ctx context.Context, s step) (string, error) {
 		return "", errors.New("interrupted")
 	}
 	if failed {
-		v.failures = append(v.failures, failure{s.name, failureLines(text)})
+		v.failures = append(v.failures, failure{s.name, failureLines(publish.Output(text))})
 		v.display.Remark("failed: " + s.name)
 	}
 	if s.profiled {

@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/bytesize"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
@@ -85,7 +86,7 @@ func (o *options) parameters() []parameter {
 
 // parseOptions reads the variables and then the command line. It prints the error that it returns.
 func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, error) {
-	o := &options{mode: benchmode.Standard, given: args}
+	o := &options{mode: benchmode.Standard}
 	fs := flag.NewFlagSet("validate", flag.ContinueOnError)
 	for _, p := range o.parameters() {
 		fs.Func(p.flag, p.usage+" ("+p.variable+")", p.set)
@@ -101,6 +102,13 @@ func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, e
 	if o.addresses, err = self.Parse(c, fs, args); err != nil {
 		return nil, err
 	}
+	o.given = slices.Clone(args)
+	for i, word := range args {
+		if slices.Contains(o.addresses, word) {
+			o.given[i] = "ADDRESS"
+		}
+	}
+	o.given = publish.Arguments(fs, o.given)
 	if len(o.addresses) == 0 && !o.isHosted() && len(o.only) == 0 && o.revision == "" {
 		o.addresses = strings.Fields(c.Getenv("PHANTOM_TARGET"))
 	}
@@ -136,16 +144,8 @@ func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, e
 	return o, nil
 }
 
-// commandLine returns the arguments for a report. An address can have a password, so it is left out.
-func (o *options) commandLine() string {
-	words := slices.Clone(o.given)
-	for i, word := range words {
-		if slices.Contains(o.addresses, word) {
-			words[i] = "ADDRESS"
-		}
-	}
-	return textfmt.ShellWords(words...)
-}
+// commandLine returns the arguments for a report.
+func (o *options) commandLine() string { return textfmt.ShellWords(o.given...) }
 
 // isIndicative reports whether the baselines were set for another mode.
 func (o *options) isIndicative() bool {

@@ -19,6 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/report"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -300,7 +301,7 @@ func (v *validation) measureOnProcesses(ctx context.Context, text *resultsText) 
 // recordFailure records an error if it is the database's fault.
 func (v *validation) recordFailure(name string, err error) {
 	if err != nil && !errors.Is(err, ErrNotMeasured) {
-		v.failures = append(v.failures, failure{name, err.Error()})
+		v.failures = append(v.failures, failure{name, publish.Message(err.Error())})
 		v.display.Remark("failed: " + name)
 	}
 }

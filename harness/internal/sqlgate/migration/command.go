@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
@@ -104,7 +105,7 @@ func (c *Command) Apply(ctx context.Context, copied *pgconn.Config, observe Obse
 	if c.ShowsValues || !hasConnected {
 		hint = ""
 		for line := range strings.Lines(textfmt.LastLines(string(output), shownLines)) {
-			c.Show(withheld.hidePasswords(strings.TrimRight(line, "\r\n")))
+			c.Show(publish.Message(withheld.hidePasswords(strings.TrimRight(line, "\r\n")), c.Line))
 		}
 	}
 	switch {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/nodemetrics"
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 )
 
 // metricsSource is a Cluster whose nodes serve metrics.
@@ -24,7 +25,7 @@ type Node struct {
 // Nodes returns the nodes at the given metrics addresses, and those of a cluster that tells its own.
 func Nodes(given []string, cluster any) (all []Node) {
 	for _, address := range given {
-		all = append(all, Node{address, func() string { return address }})
+		all = append(all, Node{publish.WithoutCredentials(address), func() string { return address }})
 	}
 	if c, ok := cluster.(metricsSource); ok {
 		addresses := c.MetricsAddresses()

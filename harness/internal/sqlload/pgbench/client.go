@@ -52,6 +52,7 @@ type Client struct {
 	prepared  map[*statement]string // the names of statements
 	pipeline  *pgconn.Pipeline
 	variables map[string]*variable
+	given     []string // the values of Options.Variables
 	rand      Rand
 	out       io.Writer
 	times     *statementtimes.Table
@@ -94,6 +95,7 @@ func NewClients(n int, o Options) []*Client {
 		c.set("default_seed", newInteger(hashes))
 		for name, text := range o.Variables {
 			c.variables[name] = &variable{text: text, hasText: true}
+			c.given = append(c.given, text)
 		}
 	}
 	return all
@@ -203,7 +205,7 @@ func (c *Client) run(ctx context.Context, s *Script, filter func(error) error) e
 func (c *Client) fail(ctx context.Context, s *Script, at *step, unknown bool, err error) error {
 	c.abandon(ctx)
 	partial := c.checkpoint.committed
-	return &Error{Script: s.Name, Line: at.line, Unknown: unknown || partial && c.conn.IsClosed(), Partial: partial, Err: err}
+	return &Error{Script: s.Name, Line: at.line, Unknown: unknown || partial && c.conn.IsClosed(), Partial: partial, Err: err, given: c.given}
 }
 
 // abandon closes an open pipeline and rolls back an open transaction, so that the connection is idle or closed.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
 )
 
@@ -91,9 +92,14 @@ type Error struct {
 	// Partial says that a transaction of the script was committed before the error.
 	Partial bool
 	Err     error
+	// given has the values of -D. A server's message may repeat them, and ends up in reports.
+	given []string
 }
 
-func (e *Error) Error() string { return fmt.Sprintf("%s:%d: %v", e.Script, e.Line, e.Err) }
+func (e *Error) Error() string {
+	return fmt.Sprintf("%s:%d: %s", e.Script, e.Line, publish.Message(e.Err.Error(), e.given...))
+}
+
 func (e *Error) Unwrap() error { return e.Err }
 
 // IsKind reports whether the whole message names a kind of error: its numbers do not vary.

@@ -11,7 +11,7 @@ import (
 // Fork returns a client without a connection that has a copy of c's variables, and goes on with the values of next_id without taking
 // them from c. No script may be running on c.
 func (c *Client) Fork(seed uint64) *Client {
-	f := &Client{protocol: c.protocol, variables: map[string]*variable{}, rand: NewRand(seed), ids: &idSequence{first: c.ids.first, own: c.ids.own, round: c.ids.round}}
+	f := &Client{protocol: c.protocol, given: c.given, variables: map[string]*variable{}, rand: NewRand(seed), ids: &idSequence{first: c.ids.first, own: c.ids.own, round: c.ids.round}}
 	f.ids.given.Store(c.ids.given.Load())
 	f.Share(c.Variables())
 	return f
@@ -91,7 +91,7 @@ func Split(sql string) (parts []Part) {
 		}
 		if hasCommand {
 			command, _, _ := strings.Cut(sql[l.pos-1:], "\n")
-			add(l.pos-1, Part{Text: strings.TrimSpace(command)})
+			add(l.pos-1, Part{Text: strings.Trim(command, blanks)})
 			l.pos += len(command) - 1
 		}
 	}

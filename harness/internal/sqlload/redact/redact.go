@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
@@ -43,7 +44,6 @@ var (
 	// goString is how a script's error quotes a variable. quotedValue also matches a string of SQL, but no apostrophe.
 	goString    = regexp.MustCompile(`"([^"\\]|\\.)*"`)
 	quotedValue = regexp.MustCompile(`(\B|\b[Ee])'([^']|'')*('|$)|` + goString.String())
-	credentials = regexp.MustCompile(`(://[^:/\s]*:)\S*(@)|((?i)password=)\S+`)
 	hiddenRun   = regexp.MustCompile(`\?([ ,:']+\?)+`)
 )
 
@@ -113,7 +113,7 @@ func (r *Redactor) text(text string, quotes *regexp.Regexp) string {
 		}
 		return "?"
 	})
-	return credentials.ReplaceAllString(own, "$1$3?$2") + hiddenRun.ReplaceAllString(answer, "?")
+	return publish.WithoutCredentials(own) + hiddenRun.ReplaceAllString(answer, "?")
 }
 
 // Error redacts the error that has ended the gate. That of a login has no values, and no names are known by then.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/faults"
@@ -95,7 +96,7 @@ func (v *Comparison) splitServer(arg string) (name, address string) {
 	if node, err := sqladdress.Parse(arg); err == nil {
 		return sqladdress.NodeName(node.Host, node.Port), arg
 	}
-	return arg, arg
+	return publish.WithoutCredentials(arg), arg
 }
 
 // minCacheMiB is the cache of a PhantomDB node with the least memory, and maxCacheMiB guards against a typo.
