@@ -203,7 +203,7 @@ func TestLoadReplaysALog(t *testing.T) {
 	require.Zero(t, status, errs)
 	stdout, errs, status := phantom(t, clitest.NoGo, "load", filepath.Join("testdata", "postgresql.json"), "postgres://"+at["sql"]+"/?default_transaction_isolation=read%20committed",
 		"--speed=20", "--lag=1", "--level=commit errors < 1%", "--check=constant = select 1", "--metrics="+at["http"])
-	require.Zero(t, status, stdout+errs)
+	require.Equal(t, cli.StatusMissing, status, stdout+errs) // for the COPY
 	for _, want := range []string{
 		"4s of small: 27 statements in 6 sessions", "2 failed again", "1 COPY FROM STDIN, whose data is not in the log", "1 sessions that began before the log", "holds: constant",
 	} {

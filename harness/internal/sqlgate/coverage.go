@@ -81,6 +81,9 @@ func (g *gate) judgeDemand(j *judgement, c schemadiff.Change, d demand) {
 	// Scripts are a sample of the application, and a backfill changes no definition. A record has all that must hold.
 	needsAll := g.mix != nil && c.Kind != schemadiff.Rows
 	j.judgeCoverage(met, needsAll, func(st *statement) string { return g.doubtOf(st, d) }, otherUse)
+	if needsAll && j.Verdict == exercised && otherUse != "" && (!g.mix.IsComplete || g.isInUnscripted(d.table, d.verbs)) {
+		j.leaveOpen("the record lacks statements: " + otherUse)
+	}
 	if d.needsEachVerb && j.Verdict == exercised && d.table.Name != "" {
 		g.requireWrites(j, demand{verbs: d.verbs, table: d.table})
 	}

@@ -94,16 +94,26 @@ func (g *gate) otherUse(table trace.Relation, verbs schemadiff.Verbs) string {
 		counted, isCounted = g.usage.tables[table]
 	}
 	switch {
+	case g.isInUnscripted(table, verbs):
+		return "a statement that no script can repeat uses " + table.Name + ", such as DO or CREATE TABLE AS"
 	case g.knowsAllStatements() && !g.hasNamesake(table) && (!counted.isActive || g.touches(table, schemadiff.Any)):
 		return ""
+	case g.mix != nil && !g.mix.IsComplete && !g.isSchemaOnly && (!isCounted || counted.verbs&verbs != 0):
+		return table.Name + " may be used by statements that pg_stat_statements has dropped, or hides from a role without pg_read_all_stats"
 	case !isCounted || g.isSchemaOnly:
 		return unknownUse
-	case counted.verbs&verbs != 0 && g.mix != nil && !g.mix.IsComplete:
-		return table.Name + " is in use, perhaps by statements that pg_stat_statements has dropped, or hides from a role without pg_read_all_stats"
 	case counted.verbs&verbs != 0:
 		return "the counters of your database show that " + table.Name + " is in use"
 	}
 	return ""
+}
+
+// isInUnscripted reports whether a recorded statement without a script may do something to a table.
+func (g *gate) isInUnscripted(table trace.Relation, verbs schemadiff.Verbs) bool {
+	return g.mix != nil && slices.ContainsFunc(g.mix.Unscripted, func(sql string) bool {
+		reach, _ := g.before.dependencies.Reach(sql)
+		return reach.Does(verbs, table.Name)
+	})
 }
 
 // isUsed reports whether the application may do something to a table, in the workload or beside it.

@@ -106,7 +106,8 @@ axis, and an alert as soon as a level is missed. --page saves that page, and --b
 Exit status: 0 if all checks and levels held (for a curve, the levels at one load or more); 1 if one did not, the
 server reported an internal error, or it was overloaded at a requested rate; 2 for bad input; 3 if the server cannot
 be reached, a requested load or the entire curve has no results, a level had too few transactions, a check had no
-answer, a leak is suspected, a host is lost, or the end of the run prevented or cut off a fault; 130 after an interrupt.
+answer, a part of a log cannot be replayed, a leak is suspected, a host is lost, or the end of the run prevented or cut
+off a fault; 130 after an interrupt. Without faults, a script that has no level for errors has 'errors < 1%'.
 `
 
 // Command returns the load command. start starts the nodes that --nodes asks for.

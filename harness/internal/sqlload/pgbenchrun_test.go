@@ -67,11 +67,13 @@ func TestPgbenchRun(t *testing.T) {
 // pgbench counts conflicts, and aborts at other errors.
 func TestPgbenchStatus(t *testing.T) {
 	out, _, status := failing(3, "40001").asPgbench(t, "-n --failures-detailed")
-	require.Zero(t, status)
+	require.Equal(t, cli.StatusMiss, status)
+	require.Contains(t, out, "errors < 1%: 30 % failed")
 	require.Contains(t, out, "number of serialization failures: 3 (30.000%)\n")
 
-	_, _, status = failing(3, "23505").asPgbench(t, "-n")
+	out, _, status = failing(3, "23505").asPgbench(t, "-n")
 	require.Equal(t, cli.StatusMiss, status)
+	require.Contains(t, out, "other errors than conflicts")
 }
 
 // -T ends a run although transactions wait, or are retried without a limit.

@@ -16,7 +16,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
@@ -186,12 +185,10 @@ func (t *Trials) Prepare(ctx context.Context, c *cli.Console, server *pgconn.Con
 func (t *Trials) LogStatements() int { return t.log.Statements }
 
 // Skipped describes the statements of the log that are not replayed.
-func (t *Trials) Skipped() (all []string) {
-	for _, lack := range sorting.Keys(t.log.Missing) {
-		all = append(all, fmt.Sprintf("%s: %d", lack, t.log.Missing[lack]))
-	}
-	return all
-}
+func (t *Trials) Skipped() []string { return t.log.Skipped() }
+
+// HasGaps reports whether the log has statements that should be replayed, and cannot.
+func (t *Trials) HasGaps() bool { return len(t.log.Gaps()) > 0 }
 
 // quiet is the console of the steps that are repeated for each run.
 var quiet = &cli.Console{Out: io.Discard, Err: io.Discard}

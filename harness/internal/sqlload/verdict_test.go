@@ -103,8 +103,8 @@ func TestFailuresReachTheVerdict(t *testing.T) {
 	require.Regexp(t, `p99 < 20ms: (89|90)[.0-9]* % failed`, out)
 
 	out, r = failing(9, "23505").load(t, "--rate=100")
-	require.Zero(t, r.Verdict().Status, out)
-	require.Contains(t, r.Verdict().Headline, "transactions failed, and no level limits that")
+	require.Equal(t, cli.StatusMiss, r.Verdict().Status, out)
+	require.Regexp(t, `order errors < 1%: (89|90)[.0-9]* % failed`, r.Verdict().Headline)
 
 	for _, n := range []int64{1, 10} {
 		out, r = failing(n, "XX000").load(t, "--rate=100")

@@ -60,9 +60,9 @@ A server is not run at a rate above its capacity. For a rate of --rate the outpu
 Checks run after the last round.
 
 Exit status: 0 if all checks held; 1 if one did not, or a server reported an internal error; 2 for bad input; 3 if a
-measurement has no results, a check had no answer, or a rate of --rate overloaded a server in every round or was above
-the capacity of all; 130 after an interrupt. The gate has 1 for a regression, 2 also if the migration fails, and 3 if
-something may have regressed or could not be measured.
+measurement has no results, a check had no answer, 1 % of a script failed at a server's capacity, or a rate of --rate
+overloaded a server in every round or was above the capacity of all; 130 after an interrupt. The gate has 1 for a
+regression, 2 also if the migration fails, and 3 if something may have regressed or could not be measured.
 `,
 	}
 }

@@ -40,6 +40,9 @@ type Mix struct {
 	// Entries has each recorded statement that reads or changes rows, however cheap. IsComplete says that the view has hidden or dropped none.
 	Entries    []Entry
 	IsComplete bool
+	// Unscripted has the statements that hold a query but can have no script, such as DO and CREATE TABLE AS. One that has run only
+	// once is taken for a part of an earlier migration.
+	Unscripted []string
 	// Tableless has the other queries, which have no script.
 	Tableless []Entry
 }
@@ -195,6 +198,10 @@ func (b *builder) add(ctx context.Context, f *family) (doubt string) {
 		b.IsComplete = false
 		return "the statements that the view has not kept; check pg_stat_statements.max and pg_stat_statements.track"
 	case !usesRows(f.typical.Query):
+		if f.Calls > 1 && holdsQuery.MatchString(f.typical.Query) {
+			b.Unscripted = append(b.Unscripted, f.typical.Query)
+			b.IsComplete = b.IsComplete && !strings.EqualFold(f.typical.Query, "do $1") // PhantomDB takes the body for a constant
+		}
 		return "it is no query or change of rows"
 	}
 	f.typical.Query = insertFor(b.schema, f.typical.Query)

@@ -27,6 +27,8 @@ var (
 	cursor   = regexp.MustCompile(`(?i)^declare .*? cursor (?:with(?:out)? hold )?for (.*)`)
 	copyOut  = regexp.MustCompile(`(?i)^copy ?\((.*)\) ?to `)
 	copyIn   = regexp.MustCompile(`(?i)^copy .*\bfrom (stdin|program|')`)
+	// holdsQuery matches the other statements that run a query.
+	holdsQuery = regexp.MustCompile(`(?i)^(do\b|create (\w+ ){0,2}(table|materialized view) .*\bas[ (]+(select|with|table|execute)\b)`)
 
 	insertOfArrays = regexp.MustCompile(`(?i)^insert .*\bunnest ?\(`)
 	// In arrayParameter the inner cast is the driver's, for the values of one call.

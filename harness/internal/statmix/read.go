@@ -89,9 +89,9 @@ var ErrNoView = errors.New("without a script the workload comes from pg_stat_sta
 
 var (
 	// notOfApplication matches the statements of tools, such as the dump of an earlier copy.
-	notOfApplication = regexp.MustCompile(`(?is)^\s*(copy [^(].* to stdout|(?-i:COPY .* TO stdout|SELECT last_value, is_called FROM |.* FOR KEY SHARE OF x$)|explain|lock table .* in access share mode|(prepare|execute) (dump|get)\w+\()|` +
-		`^\s*select pg_catalog\.|^\s*call phantom_`)
-	readsCatalog = regexp.MustCompile(`(?i)\b(from|join)\s+\(?"?(pg_\w|information_schema\b)`)
+	notOfApplication = regexp.MustCompile(`(?is)^\s*(copy [^(].* to stdout|(?-i:COPY .* TO stdout|SELECT last_value, is_called FROM |.* FOR KEY SHARE OF x$)|explain|lock table .* in access share mode|` +
+		`prepare (dump|get)\w+\(pg_catalog\.oid\)|execute (dump|get)\w+\(|call phantom_)`)
+	readsCatalog = regexp.MustCompile(`(?i)^\s*select pg_catalog\.|\b(from|join)\s+\(?"?(pg_\w|information_schema\b)`)
 	namedTable   = regexp.MustCompile(`(?i)\b(?:from|join|into|update)\s+(?:"?(\w+)"?\.)?"?(\w+)`)
 )
 
@@ -119,6 +119,12 @@ func Read(ctx context.Context, config *pgconn.Config, database string) ([]Statem
 
 func readView(ctx context.Context, config *pgconn.Config, database string) (all []Statement, err error) {
 	var rows []sqlrows.Row
+	// PhantomDB warns if a node does not answer.
+	hasWarned := false
+	config = config.Copy()
+	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
+		hasWarned = hasWarned || strings.HasPrefix(n.Message, "some calls are not counted")
+	}
 	err = sqladdress.With(ctx, config, func(conn *pgconn.PgConn) error {
 		schema, err := sqlrows.Text(ctx, conn, "select quote_ident(nspname) || '.' from pg_extension e join pg_namespace n on n.oid = e.extnamespace where extname = 'pg_stat_statements'")
 		if err != nil {
@@ -126,7 +132,7 @@ func readView(ctx context.Context, config *pgconn.Config, database string) (all 
 		}
 		view := schema + "pg_stat_statements"
 		rows, err = sqlrows.Query(ctx, conn, "select to_jsonb(s), pg_get_userbyid(userid) from "+view+" s where dbid = (select oid from pg_database where datname = $1) order by query", []byte(database))
-		if err == nil && mayHaveLost(ctx, conn, view) {
+		if err == nil && (hasWarned || mayHaveLost(ctx, conn, view, database)) {
 			all = append(all, Statement{Query: lostText})
 		}
 		return err
@@ -156,12 +162,15 @@ func readView(ctx context.Context, config *pgconn.Config, database string) (all 
 	return all, err
 }
 
-// mayHaveLost reports whether the view is switched off, or has dropped rare statements to make room.
-func mayHaveLost(ctx context.Context, conn *pgconn.PgConn, view string) bool {
-	const isOff = " or coalesce(current_setting('pg_stat_statements.track', true), '') = 'none' from "
-	answer, err := sqlrows.Text(ctx, conn, "select dealloc > 0"+isOff+view+"_info")
+// mayHaveLost reports whether the view is switched off, perhaps for one role or one kind of statement, or has dropped rare statements to make room.
+func mayHaveLost(ctx context.Context, conn *pgconn.PgConn, view, database string) bool {
+	const isOff = ` or coalesce(current_setting('pg_stat_statements.track', true), '') = 'none'
+		or coalesce(current_setting('pg_stat_statements.track_utility', true), '') = 'off' or coalesce(current_setting('compute_query_id', true), '') = 'off'
+		or exists (select from pg_db_role_setting where setdatabase in (0, (select oid from pg_database where datname = $1))
+			and array_to_string(setconfig, ' ') ~* 'pg_stat_statements.track=none|(pg_stat_statements.track_utility|compute_query_id)=(of|f|n|0)') from `
+	answer, err := sqlrows.Text(ctx, conn, "select dealloc > 0"+isOff+view+"_info", []byte(database))
 	if err != nil { // before version 1.9; a full view drops 5 %
-		answer, _ = sqlrows.Text(ctx, conn, "select count(*) >= 0.9 * coalesce(current_setting('pg_stat_statements.max', true), '1000')::int"+isOff+view)
+		answer, _ = sqlrows.Text(ctx, conn, "select count(*) >= 0.9 * coalesce(current_setting('pg_stat_statements.max', true), '1000')::int"+isOff+view, []byte(database))
 	}
 	return answer != "f"
 }

@@ -44,8 +44,9 @@ phantom_tune_base, and changed settings until the command ends.
 After an interrupt, the same command resumes.
 
 Exit status: 0 if the search has ended, also if it found nothing better; 2 for bad input; 3 if the database cannot be
-copied, the workload fails, the budget ended before any change was judged, or --apply could not build or judge an index;
-130 after an interrupt. --every goes on after a failed round, and ends at an interrupt with 0.
+copied, the workload fails, a part of its log cannot be replayed, the budget ended before any change was judged, or
+--apply could not build or judge an index; 130 after an interrupt. --every goes on after a failed round, and ends at
+an interrupt with 0.
 `
 
 // Command returns the tune command.
@@ -164,6 +165,8 @@ func runRound(ctx context.Context, c *cli.Console, o *options, a *applier) int {
 		cli.Complain(c, "tune", err)
 		return cli.StatusBadInput
 	case r.IsCutShort && !slices.ContainsFunc(r.Findings, func(f finding) bool { return f.Verdict != unmeasured }):
+		return cli.StatusMissing
+	case o.trials.HasGaps():
 		return cli.StatusMissing
 	case r.Applied != nil && r.Applied.IsIncomplete:
 		return cli.StatusMissing

@@ -55,8 +55,8 @@ that meets the level.
 
 Exit status: 0 if the capacity or --limit is not reached; 1 if --load, the history or the forecast reaches it, the nodes
 do not hold, or --verify refutes the prediction; 2 for bad input; 3 if it is possibly reached, or not judged: the
-results have no capacity, the history is too short or too erratic, no measurement supports the nodes for --target or
---nodes, or the load of --verify has no result.
+results are incomplete or have no capacity, the history is too short or too erratic, no measurement supports the nodes
+for --target or --nodes, or the load of --verify has no result.
 `,
 	}
 }
@@ -69,6 +69,7 @@ type planSpec struct {
 	p99               time.Duration
 	bench             *regexp.Regexp
 	verifies          bool
+	isIncomplete      bool // a file lacks results, or has malformed ones
 	json              cli.Format
 	page              string
 	files, scaling    []string
@@ -194,6 +195,7 @@ func (s *planSpec) readCapacities(c *cli.Console) ([]plan.Capacity, int) {
 		}
 		return nil, read
 	}
+	s.isIncomplete = read == cli.StatusMissing
 	list := slices.DeleteFunc(plan.Capacities(set, s.p99), func(x plan.Capacity) bool { return !s.bench.MatchString(x.Name) })
 	vain := s.failedSearches(set)
 	for _, skip := range set.Skips {
@@ -218,6 +220,7 @@ func (s *planSpec) readCapacities(c *cli.Console) ([]plan.Capacity, int) {
 		if set, read = benchio.ReadResults(c, "plan", s.scaling...); read == cli.StatusBadInput {
 			return nil, read
 		}
+		s.isIncomplete = s.isIncomplete || read == cli.StatusMissing
 	}
 	var err error
 	if s.curve, err = findNodeCurve(set); err != nil {

@@ -73,6 +73,9 @@ func (s *planSpec) report(ctx context.Context, c *cli.Console, capacities []plan
 		}
 		clauses = append(slices.DeleteFunc(clauses, func(c clause) bool { return c.verdict == unasked }), r.Verification.clause())
 	}
+	if s.isIncomplete {
+		clauses = append(slices.Clip(clauses), clause{notJudged, "not judged: the results are incomplete"})
+	}
 	if r.headline = newHeadline(clauses...); len(r.Capacities) > 1 && r.Verdict > notReached {
 		r.Sentence = worst.Benchmark + ": " + r.Sentence
 	} else if len(r.Capacities) > 1 {

@@ -2,6 +2,7 @@ package trend
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -16,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/history"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/trend/histories"
@@ -67,7 +69,8 @@ Examples:
   git show gh-pages:dev/bench/data.js > data.js && {program} trend import data.js
   {program} trend show --last 1000
 
-Exit status: 0 if all runs are kept; 2 if one is not, the others are kept then.
+Exit status: 0 if all runs are kept; 2 if one is not, the others are kept then; 3 if one is
+kept and not complete.
 `,
 	}
 }
@@ -182,7 +185,7 @@ func addToStore(c *cli.Console, dir string, run history.Run, text []byte) error 
 	if err != nil {
 		return err
 	}
-	id, added, err := store.Add(run, text)
+	id, added, err := store.Add(run, []byte(publish.Results(string(text))))
 	if err != nil {
 		return err
 	}
@@ -214,13 +217,19 @@ func trendImport(_ context.Context, c *cli.Console, self *cli.Command, args []st
 	}
 	status := cli.StatusOK
 	for _, file := range files {
-		if err := importFile(c, *dir, file, o); err != nil {
+		switch err := importFile(c, *dir, file, o); {
+		case errors.Is(err, errIncomplete):
+			status = cmp.Or(status, cli.StatusMissing)
+		case err != nil:
 			cli.Complain(c, self.Name, err)
 			status = cli.StatusBadInput
 		}
 	}
 	return status
 }
+
+// errIncomplete says that a file is stored, although it lacks results. Its problems are printed.
+var errIncomplete = errors.New("the results are incomplete")
 
 // importFile adds a file to the store in dir: all runs of another tool's history, or benchmark text as one run.
 func importFile(c *cli.Console, dir, file string, o origin) error {
@@ -232,7 +241,8 @@ func importFile(c *cli.Console, dir, file string, o origin) error {
 		return importHistory(c, dir, file, h, err, o)
 	}
 	set := results.Read(file, bytes.NewReader(text))
-	if benchio.PrintProblems(c, "trend import", set) == cli.StatusBadInput {
+	status := benchio.PrintProblems(c, "trend import", set)
+	if status == cli.StatusBadInput {
 		return fmt.Errorf("%s is not kept", file)
 	}
 	text = results.ToPlainText(text)
@@ -250,7 +260,10 @@ func importFile(c *cli.Console, dir, file string, o origin) error {
 	if run.Environment.Commit == "" {
 		return fmt.Errorf(`%s: its commit is unknown: expected --commit, a line "commit: 1a2b3c4" in it, or a name such as 2026-11-03-1a2b3c4.txt`, file)
 	}
-	return addToStore(c, dir, run, text)
+	if err := addToStore(c, dir, run, text); err != nil || status == cli.StatusOK {
+		return err
+	}
+	return errIncomplete
 }
 
 var (

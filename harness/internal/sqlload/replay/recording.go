@@ -257,6 +257,33 @@ func (rec *Recording) String() string {
 	return fmt.Sprintf("%s of %s: %d statements in %d sessions", (rec.end - rec.begin).Round(time.Second), rec.Database, rec.Statements, len(rec.order))
 }
 
+// Gaps describes the statements and records that a replay should have sent, and cannot.
+func (rec *Recording) Gaps() (all []string) {
+	add := func(n int, what string) {
+		if n > 0 {
+			all = append(all, fmt.Sprintf("%s: %d", what, n))
+		}
+	}
+	for _, lack := range sorting.Keys(rec.Missing) {
+		if lack != lackOfConfinement {
+			add(rec.Missing[lack], string(lack))
+		}
+	}
+	add(rec.broken, "malformed records")
+	add(rec.tooLong, tooLongText)
+	return all
+}
+
+// Skipped also describes the statements that a confined replay must not send.
+func (rec *Recording) Skipped() []string {
+	if n := rec.Missing[lackOfConfinement]; n > 0 {
+		return append(rec.Gaps(), fmt.Sprintf("%s: %d", lackOfConfinement, n))
+	}
+	return rec.Gaps()
+}
+
+var tooLongText = fmt.Sprintf("records of more than %d MiB", serverlog.MaxRecordBytes>>20)
+
 // Caveats returns lines that say what was not replayed, and how the replay may differ from the original.
 func (rec *Recording) Caveats() (lines []string) {
 	say := func(n int, what string) {
@@ -279,7 +306,7 @@ func (rec *Recording) Caveats() (lines []string) {
 		say(rec.OtherDatabases[database], "statements in database "+database)
 	}
 	say(rec.broken, "malformed records")
-	say(rec.tooLong, fmt.Sprintf("records of more than %d MiB", serverlog.MaxRecordBytes>>20))
+	say(rec.tooLong, tooLongText)
 	if rec.preexistingSessions+rec.mayBeCut > 0 || len(rec.users) > 1 {
 		lines = append(lines, "", "may differ from the original:")
 	}

@@ -53,6 +53,7 @@ func (r *Result) Add(o *Result) error {
 		r.Skipped = o.Skipped
 	}
 	r.Caveats, r.Checks, r.Growth, r.Advice = either(r.Caveats, o.Caveats), either(r.Checks, o.Checks.Clone()), either(r.Growth, o.Growth), either(r.Advice, o.Advice)
+	r.Unreplayed = either(r.Unreplayed, o.Unreplayed)
 	r.Account = cmp.Or(r.Account, o.Account)
 	if reflect.ValueOf(r.Faults).IsZero() {
 		r.Faults = o.Faults

@@ -36,6 +36,7 @@ type Result struct {
 	Retried, Retries int64  // transactions with more than one try, and their further tries
 	ConnectTime      time.Duration
 	Caveats          []string // lines on how a replay differs from its log
+	Unreplayed       []string // what the log has, but a replay cannot read or send
 
 	// What is observed of the database, once for all clients.
 	Checks datacheck.List
@@ -63,6 +64,8 @@ type Load struct {
 	// Terminals is their number, and CeilingPerMinute the mean rate of their first script if responses took no time.
 	Terminals        int
 	CeilingPerMinute float64
+	// HasFaults says that faults are injected, so that transactions are expected to fail.
+	HasFaults bool
 	// AbortsOnErrors makes any error but a conflict a miss, as in pgbench.
 	AbortsOnErrors bool
 	// SimulatesSyncs says that the nodes were started for faults. They pass writes to the operating system at a sync, but do not sync the

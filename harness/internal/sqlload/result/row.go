@@ -72,14 +72,17 @@ func (r *Result) JudgeRow(run Measurement) (v RowVerdict) {
 	return v
 }
 
-// JudgeLevels judges each level that applies to a measurement. None applies to a closed loop, whose latency is that of its number of clients,
-// or if no transaction was due.
+// JudgeLevels judges each level that applies to a measurement, and adds the implied ones that it misses. No limit of latency applies to a
+// closed loop, whose latency is that of its number of clients. The capacity of a curve is meant to miss the given levels.
 func (r *Result) JudgeLevels(run Measurement) []slo.Judgement {
 	all, x := []slo.Judgement{}, run.Result
-	if x.Lag == nil || x.Offered == 0 {
+	if x.Offered == 0 {
 		return all
 	}
 	for _, l := range r.Load.Levels.Of(run.Phase) {
+		if x.Lag == nil && (l.Statistic != "errors" || r.Load.Shape != CapacityOnly) {
+			continue
+		}
 		latency, failed := x.Latency, x.Unsuccessful()
 		if i := slices.IndexFunc(x.Kinds, func(k loadtest.KindResult) bool { return k.Name == l.Script }); i >= 0 {
 			latency, failed = x.Kinds[i].Latency, x.Kinds[i].Failed
@@ -93,5 +96,28 @@ func (r *Result) JudgeLevels(run Measurement) []slo.Judgement {
 		}
 		all = append(all, j)
 	}
-	return all
+	return append(all, r.missedImpliedLevels(run)...)
+}
+
+// missedImpliedLevels judges the scripts whose errors no level limits. Under faults, transactions are expected to fail.
+func (r *Result) missedImpliedLevels(run Measurement) []slo.Judgement {
+	if r.Load.HasFaults || run.Result.Done() == 0 { // JudgeRow says more if nothing succeeds
+		return nil
+	}
+	levels := r.Load.Levels.Of(run.Phase)
+	return JudgeErrors(slices.DeleteFunc(slices.Clone(run.Result.Kinds), func(k loadtest.KindResult) bool {
+		return slices.ContainsFunc(levels, func(l slo.Level) bool { return l.Statistic == "errors" && (l.Script == "" || l.Script == k.Name) })
+	}))
+}
+
+// JudgeErrors returns a miss for each script that fails in 1 % of its transactions or more. A rare script that always fails would
+// disappear in the share of the whole load.
+func JudgeErrors(scripts []loadtest.KindResult) (missed []slo.Judgement) {
+	for _, k := range scripts {
+		l := slo.Level{Text: k.Name + " errors < 1%", Script: k.Name, Statistic: "errors", Share: 0.01}
+		if j := l.Judge(k.Latency, k.Failed); j.State == slo.Missed {
+			missed = append(missed, j)
+		}
+	}
+	return missed
 }

@@ -85,7 +85,12 @@ func (r *Result) misses() (all []string) {
 	}
 	if r.Load.IsCurve() {
 		hasMiss := slices.ContainsFunc(r.Measurements, func(run Measurement) bool { return len(r.JudgeRow(run).Misses) > 0 })
-		if len(r.Load.Levels) > 0 && hasMiss && r.highestSustained() == nil {
+		switch {
+		case !hasMiss:
+		case len(r.JudgeRow(r.Measurements[0]).Misses) > 0: // the capacity has the most transactions, and all rates follow from it
+			return append(all, r.JudgeRow(r.Measurements[0]).Misses...)
+		case r.highestSustained() != nil:
+		case len(r.Load.Levels) > 0 || slices.ContainsFunc(r.Measurements, func(run Measurement) bool { return r.missedImpliedLevels(run) != nil }):
 			return []string{"The levels hold at no load."}
 		}
 		return all
@@ -118,6 +123,9 @@ func (r *Result) gaps() (all []string) {
 			all = append(all, r.RowName(run)+": "+gap)
 		}
 	}
+	for _, gap := range r.Unreplayed {
+		all = append(all, "not replayed: "+gap)
+	}
 	// In a run of minutes, a cache that fills can look like a leak. So it is a suspicion, and no miss.
 	for _, f := range r.Leaks() {
 		if f.Reason != monitor.CacheReason {
@@ -135,7 +143,7 @@ func (r *Result) CurveGap() string {
 		return ""
 	case len(r.Measurements) > 1:
 		return "No load of the curve has valid results."
-	case len(r.Load.Levels) > 0:
+	case len(r.JudgeLevels(r.Measurements[0])) < len(r.Load.Levels):
 		return "The levels were not evaluated: the capacity is too low for a curve. Use --rate."
 	}
 	return ""
@@ -159,8 +167,8 @@ func (r *Result) successSentence() string {
 	return "No problems in any phase."
 }
 
-// warnings returns the findings that do not change the exit status. Failed transactions are expected under faults, so only a level
-// limits them.
+// warnings returns the findings that do not change the exit status. These include failed transactions that no given level
+// limits: a few, or any number under faults.
 func (r *Result) warnings() (all []string) {
 	var done, failed int64
 	for _, run := range r.Measurements {
@@ -181,7 +189,7 @@ func (r *Result) warnings() (all []string) {
 		}
 	}
 	if failed > 0 {
-		all = append(all, fmt.Sprintf("%d of %d transactions failed, and no level limits that.", failed, done+failed))
+		all = append(all, fmt.Sprintf("%d of %d transactions failed.", failed, done+failed))
 	}
 	return all
 }

@@ -72,13 +72,14 @@ func TestVerdictAgreesWithRows(t *testing.T) {
 }
 
 // A level for one script does not excuse the failures of another.
-func TestFailuresWithoutALevelAreNamed(t *testing.T) {
+func TestFailuresWithoutALevelAreAMiss(t *testing.T) {
 	operations := randomOperations(rand.New(rand.NewPCG(1, 2)), 400, 1, 0)
 	for i := range 10 {
 		operations[i].kind, operations[i].err = 1, &pgconn.PgError{Code: "23505"}
 	}
 	for text, want := range map[string]string{
-		"order errors < 50%": "10 of 400 transactions failed, and no level limits that.", "read errors < 50%": "No problems", "errors < 50%": "No problems",
+		"order errors < 50%": "Missed the service level read errors < 1%", "read errors < 50%": "No problems", "errors < 50%": "No problems",
+		"p50 < 1h": "Missed the service level read errors < 1%",
 	} {
 		r := resultOf(operations, 1, 0, 1)
 		level, err := slo.Parse(text)
@@ -93,5 +94,44 @@ func TestSuspectedLeakHasNoStatusZero(t *testing.T) {
 		r := resultOf(randomOperations(rand.New(rand.NewPCG(1, 2)), 100, 1, 0), 1, 0, 1)
 		r.Growth = []monitor.GrowthReport{{Server: "node 1", Findings: []artifact.Finding{{Reason: reason, Text: "the heap grows"}}}}
 		require.Equal(t, want, r.Verdict().Status, reason)
+	}
+}
+
+// Each script has the implied level, in each shape of load. Only faults or a level for errors lift it.
+func TestErrorsAreLimitedByDefault(t *testing.T) {
+	measurement := func(failed int, isClosed bool) Measurement {
+		operations := randomOperations(rand.New(rand.NewPCG(1, 2)), 1000, 1, 0)
+		for i := range operations {
+			operations[i].kind = min(i/10, 1) // the first script has a hundredth of the load
+			if i < failed {
+				operations[i].err = &pgconn.PgError{Code: "23505"}
+			}
+		}
+		m := resultOf(operations, 1, 0, 1).Measurements[0]
+		if isClosed {
+			m.Result.Lag = nil
+		}
+		return m
+	}
+	type loads = []Measurement
+	clean, failing, cleanCapacity, failingCapacity := measurement(0, false), measurement(5, false), measurement(0, true), measurement(5, true)
+	for name, c := range map[string]struct {
+		load Load
+		runs loads
+		want int
+	}{
+		"a rare script":            {Load{}, loads{failing}, cli.StatusMiss},
+		"faults":                   {Load{HasFaults: true}, loads{failing}, cli.StatusOK},
+		"a level":                  {Load{Levels: slo.Levels{slo.Errors(0.1)}}, loads{failing}, cli.StatusOK},
+		"a log":                    {Load{Shape: ReplayedLog}, loads{failing}, cli.StatusMiss},
+		"capacity":                 {Load{Shape: CapacityOnly}, loads{failingCapacity}, cli.StatusMiss},
+		"capacity within a level":  {Load{Shape: CapacityOnly, Levels: slo.Levels{slo.Errors(0.1)}}, loads{failingCapacity}, cli.StatusOK},
+		"capacity beyond a level":  {Load{Shape: CapacityOnly, Levels: slo.Levels{slo.Errors(0.001)}}, loads{failingCapacity}, cli.StatusMiss},
+		"a curve's capacity":       {Load{Shape: LatencyCurve}, loads{failingCapacity, clean}, cli.StatusMiss},
+		"each load of a curve":     {Load{Shape: LatencyCurve}, loads{cleanCapacity, failing}, cli.StatusMiss},
+		"the upper end of a curve": {Load{Shape: LatencyCurve}, loads{cleanCapacity, clean, failing}, cli.StatusOK},
+	} {
+		v := (&Result{Load: c.load, Measurements: c.runs}).Verdict()
+		require.Equal(t, c.want, v.Status, "%s: %+v", name, v)
 	}
 }

@@ -131,6 +131,7 @@ func (cfg *Config) ReadLog(ctx context.Context, c *cli.Console, database string)
 func (cfg *Config) describe() result.Load {
 	l := result.Load{
 		Title: cfg.Title(), BenchmarkName: cfg.BenchmarkName(), Contents: cfg.ScriptNames(), Clients: cfg.Clients, Seed: cfg.Options.Seed, Levels: cfg.Levels,
+		HasFaults:  cfg.Faults.IsActive(cfg.Phases),
 		CheckEvery: cfg.CheckEvery, AbortsOnErrors: cfg.AbortsOnErrors, SimulatesSyncs: cfg.Faults.Cluster != nil && cfg.Faults.IsActive(cfg.Phases),
 	}
 	for _, k := range cfg.Kinds() {

@@ -72,6 +72,7 @@ func (r *Run) replay(ctx context.Context, w *loadtest.Workload) error {
 	x, err := rec.Replay(ctx, w, replay.Options{Nodes: cfg.Nodes, Timeout: cfg.Timeout, MaxTries: cfg.MaxTries, Times: cfg.Options.Times, Failed: r.pool.noteError})
 	if err == nil {
 		r.Result.Caveats = rec.Caveats()
+		r.Result.Unreplayed = rec.Gaps()
 		r.add(result.Measurement{Load: fmt.Sprintf("%g", rec.Speed), Length: cfg.Length, Result: x})
 	}
 	return err

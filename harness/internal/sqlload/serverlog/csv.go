@@ -2,6 +2,7 @@ package serverlog
 
 import (
 	"bufio"
+	"bytes"
 	"regexp"
 )
 
@@ -26,30 +27,27 @@ func (o *objects) nextCSV() (*record, error) {
 			return nil, err
 		}
 		if !atCSVRecord(o.in) { // an empty line, or the rest of a truncated record
-			if err := o.skipLine(); err != nil {
+			line, err := o.readLine()
+			if len(bytes.TrimSpace(line)) > 0 {
+				o.countBroken()
+			}
+			if err != nil {
 				return nil, err
 			}
 			continue
 		}
+		o.isSkipping = false
 		f, length, complete := o.csvFields()
 		switch {
 		case length > o.most:
 			o.tooLong++
 		case !complete || len(f) < csvColumns:
-			o.broken++
+			o.countBroken()
 		case f[5] != "session_id":
 			return &record{
 				Timestamp: f[0], User: f[1], Database: f[2], Session: f[5], SessionStart: f[8], Transaction: f[9],
 				Severity: f[11], Message: f[13], Detail: f[14], Context: f[18], Statement: f[19],
 			}, nil
-		}
-	}
-}
-
-func (o *objects) skipLine() error {
-	for {
-		if c, err := o.in.ReadByte(); err != nil || c == '\n' {
-			return err
 		}
 	}
 }
@@ -84,4 +82,5 @@ func (o *objects) csvFields() (fields []string, length int, complete bool) {
 	}
 }
 
+// byteOrderMark begins a record if files were concatenated.
 const byteOrderMark = "\ufeff"

@@ -24,14 +24,15 @@ func TestCSVLog(t *testing.T) {
 		text            string
 		broken, tooLong int
 	}{
-		"clean":           {text: first + last},
-		"BOM and header":  {text: byteOrderMark + header + first + last},
-		"BOM":             {text: byteOrderMark + first + last},
-		"CRLF":            {text: strings.TrimSuffix(first, "\n") + "\r\n\r\n" + strings.TrimSuffix(last, "\n")},
-		"cut at the end":  {text: first + last + cut, broken: 1},
-		"cut by a crash":  {text: first + cut + "\n" + csvLine(1, "lost with it") + last, broken: 1},
-		"too long":        {text: first + csvLine(1, "statement: "+strings.Repeat("x,\n", 1000)) + last, tooLong: 1},
-		"too few columns": {text: first + "2026-03-01 10:00:01.000 UTC,a\n" + last, broken: 1},
+		"clean":            {text: first + last},
+		"BOM and header":   {text: byteOrderMark + header + first + last},
+		"BOM":              {text: byteOrderMark + first + last},
+		"CRLF":             {text: strings.TrimSuffix(first, "\n") + "\r\n\r\n" + strings.TrimSuffix(last, "\n")},
+		"cut at the end":   {text: first + last + cut, broken: 1},
+		"cut by a crash":   {text: first + cut + "\n" + csvLine(1, "lost with it") + last, broken: 1},
+		"cut at the start": {text: first + cut[30:] + "\nmore\n" + last, broken: 1},
+		"too long":         {text: first + csvLine(1, "statement: "+strings.Repeat("x,\n", 1000)) + last, tooLong: 1},
+		"too few columns":  {text: first + "2026-03-01 10:00:01.000 UTC,a\n" + last, broken: 1},
 	} {
 		all, l := read(t, write(t, "log.csv", []byte(x.text)))
 		require.Equal(t, []string{"0s a.1 " + odd, "2s a.1 select 2"}, all, name)

@@ -16,9 +16,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/unicode"
-
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfile"
 )
 
 // An Entry is a record of the log that is about a client.
@@ -171,6 +170,9 @@ func (l *Log) nextRecord() (*record, error) {
 			}
 		}
 		r, err := l.readRecord()
+		if errors.Is(err, io.ErrUnexpectedEOF) { // of gzip, which may have lost whole records
+			l.objects.countBroken()
+		}
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			l.Close()
 			l.paths = l.paths[1:]
@@ -254,19 +256,15 @@ func (l *Log) open(path string) error {
 	if err != nil {
 		return err
 	}
-	in := bufio.NewReaderSize(file, 1<<16)
-	begin, _ := in.Peek(4)
-	switch {
-	case bytes.HasPrefix(begin, []byte{0x1f, 0x8b}):
-		unpacked, err := gzip.NewReader(in)
-		if err != nil {
+	in := bufio.NewReader(file)
+	var plain io.Reader = in
+	if begin, _ := in.Peek(2); bytes.Equal(begin, []byte{0x1f, 0x8b}) {
+		if plain, err = gzip.NewReader(in); err != nil {
 			_ = file.Close()
 			return fmt.Errorf("%s: %w", path, err)
 		}
-		in = bufio.NewReaderSize(unpacked, 1<<16)
-	case bytes.HasPrefix(begin, []byte{0xff, 0xfe}), bytes.HasPrefix(begin, []byte{0xfe, 0xff}):
-		in = bufio.NewReader(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Reader(in))
 	}
+	in = bufio.NewReaderSize(textfile.NewReader(plain), 1<<16)
 	l.file, l.objects.in, l.isCSV = file, in, atCSVRecord(in)
 	l.isNodeText = !l.isCSV && atNodeText(in)
 	return nil

@@ -86,6 +86,16 @@ func TestBrokenRecords(t *testing.T) {
 	require.Equal(t, 5, broken)
 	require.Equal(t, 1, tooLong)
 
+	var packed bytes.Buffer
+	z := gzip.NewWriter(&packed)
+	_, _ = z.Write([]byte(whole))
+	require.NoError(t, z.Flush())
+	for name, file := range map[string][]byte{"no beginning": []byte(whole[50:] + whole), "gzip ends between records": packed.Bytes()} {
+		got, l = read(t, write(t, "log.json", file))
+		broken, _ = l.Broken()
+		require.Equal(t, []int{1, 1}, []int{len(got), broken}, name)
+	}
+
 	_, err := Open(write(t, "x.json", []byte("2026-03-29 LOG:  statement: select 1")))
 	require.ErrorContains(t, err, "no record of a log: expected what PostgreSQL writes with log_destination = jsonlog")
 }

@@ -29,6 +29,9 @@ func (o *objects) nextNodeLine() (*record, error) {
 		if len(line) == 0 && err != nil {
 			return nil, err
 		}
+		if !nodeLine.Match(line) && bytes.Contains(line, []byte(" session_id=")) { // a record without its beginning
+			return nil, nil
+		}
 		if nodeLine.Match(line) {
 			return parseNodeLine(string(bytes.TrimPrefix(bytes.TrimSpace(line), []byte("\ufeff")))), nil
 		}

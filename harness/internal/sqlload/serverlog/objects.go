@@ -10,8 +10,18 @@ type objects struct {
 	in      *bufio.Reader
 	most    int    // maximum size of an object in bytes
 	text    []byte // of the object
-	broken  int    // objects without an end
+	broken  int    // objects without a beginning or an end
 	tooLong int
+	// isSkipping says that a broken record is counted, and no other has begun since.
+	isSkipping bool
+}
+
+// countBroken counts a broken record once, however many pieces it has.
+func (o *objects) countBroken() {
+	if !o.isSkipping {
+		o.broken++
+	}
+	o.isSkipping = true
 }
 
 // next returns the text of the next object, or io.EOF. The text is valid until the next call. It counts and skips
@@ -23,7 +33,7 @@ func (o *objects) next() ([]byte, error) {
 		c, err := o.in.ReadByte()
 		if err != nil {
 			if isOpen {
-				o.broken++
+				o.countBroken()
 			}
 			return nil, err
 		}
@@ -31,7 +41,7 @@ func (o *objects) next() ([]byte, error) {
 		case isEscaped:
 			isEscaped = false
 		case isQuoted && c == '\n': // a JSON string has no raw newline
-			o.broken++
+			o.countBroken()
 			isOpen, isQuoted = false, false
 		case c == '\\' && isQuoted:
 			isEscaped = true
@@ -39,9 +49,11 @@ func (o *objects) next() ([]byte, error) {
 			isQuoted = !isQuoted
 		case c == '{' && !isQuoted:
 			if isOpen {
-				o.broken++
+				o.countBroken()
 			}
-			isOpen, length, o.text = true, 0, o.text[:0]
+			isOpen, length, o.text, o.isSkipping = true, 0, o.text[:0], false
+		case c == '}' && !isOpen:
+			o.countBroken()
 		}
 		if !isOpen {
 			continue

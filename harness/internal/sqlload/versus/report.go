@@ -125,7 +125,7 @@ func (v *Comparison) table() table {
 			t.Figures = append(t.Figures, v.row("mean at "+loadtest.FormatRate(rate), func(x *side) string { return x.runs[i].meanCell() }))
 		}
 	}
-	t.Ratios = slices.Concat(v.ratios(), v.invalidRuns(), v.failures(), v.unevaluatedChecks())
+	t.Ratios = slices.Concat(v.ratios(), v.invalidRuns(), v.failingScripts(), v.failures(), v.unevaluatedChecks())
 	t.Checks = v.WrongResults()
 	return t
 }
@@ -206,6 +206,31 @@ func (v *Comparison) failures() (all []string) {
 		if dropped > 0 {
 			all = append(all, x.name+": "+output.DroppedText(dropped))
 		}
+	}
+	return all
+}
+
+// failingScripts returns a line for each script that fails so often at a server's capacity, that the server does other work than the rest.
+func (x *side) failingScripts() (all []string) {
+	var sums []loadtest.KindResult
+	for _, r := range x.capacityRuns {
+		for i, k := range r.Kinds {
+			if i == len(sums) {
+				sums = append(sums, loadtest.KindResult{Name: k.Name, Latency: new(measure.Histogram)})
+			}
+			sums[i].Latency.Merge(k.Latency)
+			sums[i].Failed += k.Failed
+		}
+	}
+	for _, j := range result.JudgeErrors(sums) {
+		all = append(all, x.name+": missed "+j.Detail)
+	}
+	return all
+}
+
+func (v *Comparison) failingScripts() (all []string) {
+	for _, x := range v.compared {
+		all = append(all, x.failingScripts()...)
 	}
 	return all
 }
@@ -300,13 +325,13 @@ func (v *Comparison) writeBenchmarkText(w io.Writer) {
 	output.WriteTextTrailer(w, v.Status() != cli.StatusMiss)
 }
 
-// Status returns the exit status: StatusMiss for wrong results, and StatusMissing for a check without an answer, a measurement without
-// figures, or a rate at which no server was measured.
+// Status returns the exit status: StatusMiss for wrong results, and StatusMissing for a check without an answer, a failing script, a
+// measurement without figures, or a rate at which no server was measured.
 func (v *Comparison) Status() int {
 	switch {
 	case len(v.WrongResults()) > 0:
 		return cli.StatusMiss
-	case len(v.unevaluatedChecks()) > 0:
+	case len(v.unevaluatedChecks()) > 0, len(v.failingScripts()) > 0:
 		return cli.StatusMissing
 	}
 	// Overload is expected at the upper end of a curve. At a requested rate it leaves a job without the figure that it checks.
