@@ -52,7 +52,7 @@ func TestForwardedWorkDrawsAfterItsWait(t *testing.T) {
 			{insert + "; " + touchCounter + "; " + insert, touchCounter, draw},
 			{"update counters set n = 0 where id in (1, 2) and random() < 0; select pg_sleep(0.5); " + insert, "select", draw},
 		} {
-			for _, cache := range []string{"", "(cache 1)"} {
+			for _, cache := range []string{"", "(cache 100)"} {
 				tables++
 				name := strings.NewReplacer("@", fmt.Sprint("t", tables)).Replace
 				run(t, holder, name("create table @ (id int generated always as identity "+cache+" primary key)"))
@@ -77,6 +77,7 @@ func TestForwardedWorkDrawsAfterItsWait(t *testing.T) {
 func TestLockOrdersTheNumbersOfForwardedWork(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootForwarding(t)
+		run(t, w.far, "alter sequence events_id_seq cache 100")
 		run(t, w.near, `create function add() returns void language sql as $$ `+touchCounter+`; insert into events (note) select n from counters where id = 1 $$`)
 		done := make([]<-chan []string, 6)
 		sessions := make([]*query.Session, len(done))
@@ -117,7 +118,7 @@ func TestForwardedWorkUsesSequencesThatItsOriginLacks(t *testing.T) {
 func TestWorkThatNeverRunsConsumesNoNumbers(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootForwarding(t)
-		for i, cache := range []string{"", "(cache 1)"} {
+		for i, cache := range []string{"", "(cache 100)"} {
 			run(t, w.near, fmt.Sprintf("create table t%d (id int generated always as identity %s primary key)", i, cache))
 			insert := fmt.Sprintf("insert into t%d default values returning id", i)
 			require.Equal(t, "!22012", w.send("select 1 / 0; "+insert))
@@ -128,9 +129,15 @@ func TestWorkThatNeverRunsConsumesNoNumbers(t *testing.T) {
 }
 
 func TestDeclinedWorkReturnsItsNumbers(t *testing.T) {
+	for _, cache := range []string{"1", "100"} {
+		t.Run("cache="+cache, func(t *testing.T) { testDeclinedWork(t, cache) })
+	}
+}
+
+func testDeclinedWork(t *testing.T, cache string) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := bootForwarding(t)
-		sqltest.RunEach(t, w.far, "create sequence a", "create sequence b")
+		sqltest.RunEach(t, w.far, "create sequence a cache "+cache, "create sequence b")
 		drawn := 0
 		for i, n := range []int{1, 7, 300, 1} {
 			w.notices, drawn = nil, drawn+n+1

@@ -6,6 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
 // Until the format is raised, nothing is stored that nodes of format 3 would compare, check or compute differently. Definitions from
@@ -43,5 +44,32 @@ func TestTypesBeforeUpgrade(t *testing.T) {
 			{"create table new (rel regclass, word bpchar)", nil},
 			{types + "'new'::regclass order by attnum", []string{"regclass", "character"}},
 		})
+	})
+}
+
+// The built-in cast of the elements would give another result.
+func TestArrayCastByCreatedCastIsRefused(t *testing.T) {
+	sqltest.PlayAlone(t, []step{
+		{"create type mood as enum ('ok')", nil}, {"create function label(mood) returns text language sql as $$ select 'fine' $$", nil},
+		{"create cast (mood as text) with function label(mood) as assignment", nil},
+		{"create table t (moods mood[], labels text[])", nil}, {"insert into t values ('{ok}')", nil},
+		{"select moods::text[] from t", []string{"!0A000"}}, {"update t set labels = moods", []string{"!0A000"}},
+		{"select array(select x::text from unnest(moods) x), moods::varchar[] from t", []string{"{fine}|{ok}"}},
+	})
+}
+
+// Older nodes would give an index other entries.
+func TestStoredArrayCastsWaitForTheirFormat(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWith(t, 2, 2, func(o *cluster.Options) { o.Format = meta.FormatArrayCasts - 1 })
+		s := w.Sessions(t)[0]
+		const index = "create index on t ((a::oid[]))"
+		play(t, s, []step{
+			{"create table t (a int[])", nil}, {"insert into t values ('{-1}')", nil},
+			{"select a::oid[] from t where a::oid[] > '{7}'", []string{"{4294967295}"}},
+			{"create index on t ((a::bigint[]))", nil}, {index, []string{"!0A000"}},
+		})
+		w.RaiseFormat(t, meta.FormatArrayCasts)
+		play(t, s, []step{{index, nil}})
 	})
 }

@@ -6,6 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/base/routine"
 	"github.com/phantomdb/phantomdb/query/internal/base/typeinfo"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -192,10 +193,16 @@ func (b *binder) castArray(e *plan.Expr, t value.Type, at int) (*plan.Expr, erro
 	return nil, sqlstate.New(sqlstate.CannotCoerce, "cannot cast type %s to %s", typeText(e.Type), typeText(t)).At(at)
 }
 
+// castOfElements names the function of a cast that is more than a plan.Cast of each element.
+const castOfElements = "cast of elements"
+
 // castElements binds the cast of an element, and applies it to each element of an array.
 func (b *binder) castElements(list *plan.Expr, t value.Type, at int) (*plan.Expr, error) {
 	if list.Type.Element == value.Null || t.Element == value.Null {
 		return plan.Convert(list, t), nil
+	}
+	if err := b.refuseCreatedElementCast(list, t, routine.Explicit+routine.Assignment+routine.Implicit); err != nil {
+		return nil, err
 	}
 	item := plan.ElementRef(list)
 	cast, err := b.castTo(item, t.ElementType(), at)
@@ -211,9 +218,23 @@ func (b *binder) castElements(list *plan.Expr, t value.Type, at int) (*plan.Expr
 		case step.Op == plan.Cast:
 			return plan.Convert(apply(step.Args[0], value.ArrayOf(step.Args[0].Type)), t)
 		}
-		return retyped(plan.MapElements(list, step.Type, func(*plan.Expr) *plan.Expr { return step }), t)
+		mapped := plan.MapElements(list, step.Type, func(*plan.Expr) *plan.Expr { return step })
+		mapped.Func.Name = castOfElements
+		return retyped(mapped, t)
 	}
 	return apply(cast, t), nil
+}
+
+// refuseCreatedElementCast returns an error if the cast between two arrays would have to call a created cast of their elements.
+func (b *binder) refuseCreatedElementCast(list *plan.Expr, t value.Type, contexts string) error {
+	if !isArray(list) || t.Kind != value.Array {
+		return nil
+	}
+	if f := b.findCast(list.Type.ElementType(), t.ElementType(), contexts); f == nil || f.Extension != "" {
+		return nil
+	}
+	return sqlstate.New(sqlstate.FeatureNotSupported, "a cast of %s to %s by the created cast of their elements is not supported", typeText(list.Type), typeText(t)).
+		With("", "Cast the elements, as in ARRAY(SELECT x::type FROM unnest(a) x).").At(list.At)
 }
 
 // bindSubscripts binds subscripts or a slice of list: an array, a jsonb, a name, or a type with a subscriptFunction. x has only subscripts.

@@ -106,6 +106,9 @@ func (c *formatChecker) rel(r plan.Rel, sql string) {
 		if e.Sub != nil {
 			c.rel(e.Sub, sql)
 		}
+		if e.Op == plan.Call && e.Func.Name == castOfElements {
+			c.note(meta.FormatArrayCasts, "a cast to "+system.TypeText(e.Type))
+		}
 		if e.Op == plan.Call && slices.Contains(function.Scalars(e.Func.Name), e.Func) {
 			c.function(e.Func.Name, e.Func.Wire(), sql)
 		}

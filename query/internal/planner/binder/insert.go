@@ -511,6 +511,9 @@ func (b *binder) assign(e *plan.Expr, c *catalog.Column) (*plan.Expr, error) {
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "column %q is of type %s but expression is of type %s", c.Name, typeText(c.Type), typeText(e.Type)).
 			With("", "You will need to rewrite or cast the expression.").At(e.At)
 	}
+	if err := b.refuseCreatedElementCast(e, c.Type, routine.Assignment+routine.Implicit); err != nil {
+		return nil, err
+	}
 	return plan.Assignment(e, c.Type), nil
 }
 
