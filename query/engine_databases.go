@@ -169,7 +169,7 @@ func (e *Engine) handleAnnouncement(subject string, at hlc.Timestamp) (until hlc
 		e.advisory.Wake(subject)
 		return 0
 	}
-	if answer, ok := e.cluster.AnswerPoll(subject, at, e.cachesOf); ok {
+	if answer, ok := e.cluster.AnswerPoll(subject, at, e.cachesOf, e.advisory.IsWaiting); ok {
 		return answer
 	}
 	e.cluster.NoteAnnouncement(at)

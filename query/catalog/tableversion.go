@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -37,11 +38,21 @@ func versionKeyOf(t *Table, second bool) string {
 // table, which needs none.
 func (t *Table) LockKey() string { return t.lockKey }
 
+// lockKeys follows the prefix of a database in the LockKey of its tables.
+const lockKeys = "lock/"
+
 func (r *Root) lockKeyOf(namespace string, number uint32) string {
 	if IsTemporary(namespace) {
 		return ""
 	}
-	return r.prefix + "lock/" + string(fmt.Appendf(make([]byte, 0, 8), "%08x", number))
+	return r.prefix + lockKeys + string(fmt.Appendf(make([]byte, 0, 8), "%08x", number))
+}
+
+// AreLocksOfTwoDatabases reports whether two keys are the locks of tables in different databases.
+func AreLocksOfTwoDatabases(a, b string) bool {
+	const numberBytes = 8
+	a, b = a[:max(len(a)-numberBytes, 0)], b[:max(len(b)-numberBytes, 0)]
+	return a != b && strings.HasSuffix(a, lockKeys) && strings.HasSuffix(b, lockKeys)
 }
 
 // HoldTableVersion makes a transaction that depends on the rows of a table fail if the table gets another ID or definition

@@ -40,15 +40,15 @@ type Manager struct {
 	runner *runner.Runner
 
 	mu            sync.Mutex
-	waiting       map[string][]chan struct{} // by key: signals for the sessions that wait
-	sessions      map[*Locks]bool            // the sessions that request locks, and whether they hold any
-	abandoned     []abandonedClaim           // the claims that could not be removed yet
-	removing      chan struct{}              // holds a token while abandoned claims are removed
-	leaseDuration time.Duration              // defaultLeaseDuration, or less in a test
-	leaseExpiry   time.Time                  // when the node's lease expires
-	term          *leaseTerm                 // nil before the first lease
-	renewing      chan struct{}              // holds a token during a renewal
-	stop          context.CancelFunc         // ends keepLease; nil if it does not run
+	waiting       map[string][]waiter // by key
+	sessions      map[*Locks]bool     // the sessions that request locks, and whether they hold any
+	abandoned     []abandonedClaim    // the claims that could not be removed yet
+	removing      chan struct{}       // holds a token while abandoned claims are removed
+	leaseDuration time.Duration       // defaultLeaseDuration, or less in a test
+	leaseExpiry   time.Time           // when the node's lease expires
+	term          *leaseTerm          // nil before the first lease
+	renewing      chan struct{}       // holds a token during a renewal
+	stop          context.CancelFunc  // ends keepLease; nil if it does not run
 
 	isLeased     atomic.Bool // the node may have written its lease
 	seenExpiries syncmap.Map // the hlc.Timestamp of each other node's lease when it was last read, which saves most reads
@@ -94,28 +94,46 @@ func (a *Manager) stopIfIdle() {
 	}
 }
 
+// A waiter is a session that requests a lock.
+type waiter struct {
+	session uint64
+	signal  chan struct{}
+}
+
+// IsWaiting reports whether a session of the node requests a lock.
+func (a *Manager) IsWaiting(session uint64) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, list := range a.waiting {
+		if slices.ContainsFunc(list, func(w waiter) bool { return w.session == session }) {
+			return true
+		}
+	}
+	return false
+}
+
 // Wake signals the sessions of the node that wait for a lock.
 func (a *Manager) Wake(key string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, ch := range a.waiting[key] {
+	for _, w := range a.waiting[key] {
 		select {
-		case ch <- struct{}{}:
+		case w.signal <- struct{}{}:
 		default:
 		}
 	}
 }
 
 // subscribe returns a channel that receives a signal when a session of the node may have got a lock.
-func (a *Manager) subscribe(key string) (ch chan struct{}, end func()) {
+func (a *Manager) subscribe(key string, session uint64) (ch chan struct{}, end func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	ch = make(chan struct{}, 1)
-	a.waiting[key] = append(a.waiting[key], ch)
+	a.waiting[key] = append(a.waiting[key], waiter{session, ch})
 	return ch, func() {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		if a.waiting[key] = slices.DeleteFunc(a.waiting[key], func(c chan struct{}) bool { return c == ch }); len(a.waiting[key]) == 0 {
+		if a.waiting[key] = slices.DeleteFunc(a.waiting[key], func(w waiter) bool { return w.signal == ch }); len(a.waiting[key]) == 0 {
 			delete(a.waiting, key)
 		}
 	}
@@ -237,7 +255,7 @@ func (l *Locks) request(ctx context.Context, name Name, wait bool) (granted bool
 	if err := a.finishRemoval(ctx, abandonedClaim{key, c}); err != nil {
 		return false, err
 	}
-	signal, end := a.subscribe(key)
+	signal, end := a.subscribe(key, l.id)
 	defer end()
 	defer func() {
 		if !granted && (wait || err != nil) {
@@ -292,7 +310,7 @@ func lockRequestError(ctx context.Context, err error) error {
 // NewManager returns the manager of a node. It starts no goroutine until a session requests a lock.
 func NewManager(r *runner.Runner) *Manager {
 	return &Manager{
-		runner: r, leaseDuration: defaultLeaseDuration, sessions: map[*Locks]bool{}, waiting: map[string][]chan struct{}{},
+		runner: r, leaseDuration: defaultLeaseDuration, sessions: map[*Locks]bool{}, waiting: map[string][]waiter{},
 		renewing: make(chan struct{}, 1), removing: make(chan struct{}, 1),
 	}
 }

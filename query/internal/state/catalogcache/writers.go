@@ -43,7 +43,7 @@ const (
 
 // AnswerPoll answers an announcement that asks for the transactions which began up to at. ok is false if the subject is another one.
 // databases returns the open databases with an ID.
-func (c *Cluster) AnswerPoll(subject string, at hlc.Timestamp, databases func(id uint32) []*Database) (answer hlc.Timestamp, ok bool) {
+func (c *Cluster) AnswerPoll(subject string, at hlc.Timestamp, databases func(id uint32) []*Database, awaitsAdvisoryLock func(session uint64) bool) (answer hlc.Timestamp, ok bool) {
 	text, readers := strings.CutPrefix(subject, usersSubject)
 	text, ok = strings.CutPrefix(text, writersSubject)
 	ok = ok || readers
@@ -68,41 +68,36 @@ func (c *Cluster) AnswerPoll(subject string, at hlc.Timestamp, databases func(id
 	for _, t := range c.runner.Client.OpenTransactions() {
 		switch {
 		case len(keys) == 0 || t.Session == 0:
-		case readers && lockwait.Users{Key: keys[0], Since: at, Readers: true}.Include(&t):
+		case readers && lockwait.Users{Key: keys[0], Since: at, Readers: true}.Include(&t, awaitsAdvisoryLock):
 			return openWriter, true
-		case !t.ReadOnly && t.Began <= at:
-			answer = max(answer, answerFor(&t, keys))
+		case !t.ReadOnly && t.Began <= at && isOpenWriter(&t, keys):
+			return openWriter, true
+		case t.KeepsSnapshot && lockwait.Users{Key: keys[0], Since: at, Snapshots: true}.Include(&t, awaitsAdvisoryLock):
+			answer = oldSnapshot
 		}
 	}
 	return answer, true
 }
 
-// answerFor returns the answer of a transaction to a poll for the tables with some lock keys.
-func answerFor(t *txn.OpenTransaction, keys []string) hlc.Timestamp {
+// isOpenWriter reports whether a transaction has written, and uses one of the tables with some lock keys.
+func isOpenWriter(t *txn.OpenTransaction, keys []string) bool {
 	writes := slices.ContainsFunc(t.Objects, func(l txn.ObjectLock) bool { return l.Mode == lock.Add })
 	// At READ COMMITTED a writer depends only on the tables that it writes.
 	depends := func(l txn.ObjectLock) bool {
 		return slices.Contains(keys, l.Key) && (l.Mode == lock.Add || t.KeepsSnapshot)
 	}
-	switch {
-	case writes && slices.ContainsFunc(t.Objects, depends):
-		return openWriter
-	case t.KeepsSnapshot:
-		return oldSnapshot
-	}
-	return noWriter
+	return writes && slices.ContainsFunc(t.Objects, depends)
 }
 
-// AwaitWriters waits until the transactions have ended that are open now and write to a table. With oldSnapshots it also waits, for
-// writersPatience, for those that could still do so with their snapshot.
-func (d *Database) AwaitWriters(ctx context.Context, t *catalog.Table, oldSnapshots bool) error {
-	return d.awaitUsers(ctx, t, writersSubject, oldSnapshots)
+// AwaitWriters waits until the transactions have ended that are open now and write to a table, or could still do so with their snapshot.
+func (d *Database) AwaitWriters(ctx context.Context, t *catalog.Table) error {
+	return d.awaitUsers(ctx, t, writersSubject, true)
 }
 
-// AwaitUsers is AwaitWriters that also waits for the transactions which hold the table for a query.
+// AwaitUsers waits until the transactions have ended that are open now and write to a table, or hold it for a query.
 func (d *Database) AwaitUsers(ctx context.Context, t *catalog.Table) error {
 	if !d.runner.SupportsFormat(meta.FormatLockModes) {
-		return d.AwaitWriters(ctx, t, false)
+		return d.awaitUsers(ctx, t, writersSubject, false)
 	}
 	return d.awaitUsers(ctx, t, usersSubject, false)
 }
@@ -112,9 +107,10 @@ func (d *Database) awaitUsers(ctx context.Context, t *catalog.Table, subject str
 	if err != nil {
 		return err
 	}
-	return lockwait.WatchUsers(ctx, lockwait.Users{Key: t.LockKey(), Since: at, Readers: subject == usersSubject}, func(ctx context.Context) error {
-		return d.pollWriters(ctx, subject, at, []uint32{t.ID}, func(answer hlc.Timestamp, patient bool) bool {
-			return answer == openWriter || answer == oldSnapshot && patient && oldSnapshots
+	awaited := lockwait.Users{Key: t.LockKey(), Since: at, Readers: subject == usersSubject, Snapshots: oldSnapshots}
+	return lockwait.WatchUsers(ctx, awaited, func(ctx context.Context) error {
+		return d.pollWriters(ctx, subject, at, []uint32{t.ID}, func(answer hlc.Timestamp, _ bool) bool {
+			return answer == openWriter || (answer == oldSnapshot && oldSnapshots)
 		})
 	})
 }

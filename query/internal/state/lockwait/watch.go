@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -49,12 +50,24 @@ type Users struct {
 	Key     string
 	Since   hlc.Timestamp
 	Readers bool
+	// Snapshots adds the transactions that could still write to the table with the definition of their snapshot.
+	Snapshots bool
 }
 
-// Include reports whether a transaction is one of the users.
-func (u Users) Include(t *txn.OpenTransaction) bool {
-	return t.Began <= u.Since && slices.ContainsFunc(t.Objects, func(l txn.ObjectLock) bool {
-		return l.Key == u.Key && (l.Mode == lock.Add || u.Readers && l.Mode.Join(lock.Add) == lock.Add)
+// Include reports whether a transaction is one of the users. One that waits for an advisory lock, and has used no table, is not:
+// migration tools wait so for the one that builds an index.
+func (u Users) Include(t *txn.OpenTransaction, awaitsAdvisoryLock func(session uint64) bool) bool {
+	if t.Began > u.Since {
+		return false
+	}
+	if u.Snapshots && t.KeepsSnapshot && !t.ReadOnly {
+		if len(t.Objects) == 0 {
+			return !awaitsAdvisoryLock(t.Session)
+		}
+		return !slices.ContainsFunc(t.Objects, func(l txn.ObjectLock) bool { return catalog.AreLocksOfTwoDatabases(l.Key, u.Key) })
+	}
+	return slices.ContainsFunc(t.Objects, func(l txn.ObjectLock) bool {
+		return l.Key == u.Key && (l.Mode == lock.Add || (u.Readers && l.Mode.Join(lock.Add) == lock.Add))
 	})
 }
 

@@ -26,6 +26,15 @@ func (survey *Survey) blockers() map[uint64][]uint64 {
 	for _, t := range survey.transactions {
 		sessionOf[t.ID] = t.Session
 	}
+	awaitsAdvisoryLock := map[uint64]bool{}
+	for _, l := range survey.advisory {
+		for _, c := range l.Waiters {
+			awaitsAdvisoryLock[c.Session] = true
+			for _, blocker := range l.Blockers(c) {
+				graph[c.Session] = append(graph[c.Session], blocker.Session)
+			}
+		}
+	}
 	for _, t := range survey.transactions {
 		for _, blocker := range t.Blockers {
 			if session := sessionOf[blocker]; session != 0 {
@@ -33,15 +42,8 @@ func (survey *Survey) blockers() map[uint64][]uint64 {
 			}
 		}
 		for _, w := range survey.watches {
-			if w.Awaited.Include(&t.OpenTransaction) {
+			if w.Awaited.Include(&t.OpenTransaction, func(session uint64) bool { return awaitsAdvisoryLock[session] }) {
 				graph[w.Session] = append(graph[w.Session], t.Session)
-			}
-		}
-	}
-	for _, l := range survey.advisory {
-		for _, c := range l.Waiters {
-			for _, blocker := range l.Blockers(c) {
-				graph[c.Session] = append(graph[c.Session], blocker.Session)
 			}
 		}
 	}

@@ -1,10 +1,8 @@
 package ddl_test
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -15,10 +13,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
-	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/txn"
 )
 
 var blockLevels = []string{"serializable", "repeatable read", "read committed"}
@@ -126,6 +122,92 @@ func TestConcurrentIndexWaitsForOldWriters(t *testing.T) {
 	})
 }
 
+// A transaction reads, thinks, and then writes. Another one begins during each wait of the DDL, so each step meets one.
+func TestConcurrentIndexAbortsNoBystander(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w, first, admin := writerAndAdmin(t)
+		clerks := []*query.Session{first, w.Engines[2].Session()}
+		for _, s := range append(clerks, admin) {
+			defer s.Close(t.Context())
+		}
+		run(t, admin, "create table t (id int primary key, n int, tags int[], note int)")
+		run(t, admin, "create table other (id int primary key)")
+		run(t, admin, "insert into t select i, i, array[i], 0 from generate_series(0, 999) i")
+		id := 0
+		besideClerks := func(level, write, ddl string) {
+			begin := func() {
+				id++
+				run(t, clerks[id%2], "begin isolation level "+level)
+				run(t, clerks[id%2], []string{fmt.Sprint("select n from t where id = ", id), "select from other"}[id/2%2])
+			}
+			begin()
+			done := runBehind(t, admin, ddl, 2*time.Second)
+			for isLast := false; !isLast; time.Sleep(2 * time.Second) {
+				own := id
+				isLast = len(done) > 0
+				if !isLast {
+					begin()
+				}
+				for _, sql := range []string{fmt.Sprintf(write, own), "commit"} {
+					_, err := clerks[own%2].Run(t.Context(), sql)
+					require.NoError(t, err, "%s beside %s at %s", write, ddl, level)
+				}
+			}
+			require.NoError(t, <-done)
+		}
+		for _, level := range blockLevels[:2] {
+			for _, index := range []string{"index concurrently x on t (n)", "unique index concurrently x on t (n)", "index concurrently x on t using gin (tags)"} {
+				for _, write := range []string{
+					"update t set note = 1 where id = %d", "update t set n = -n, tags = array[-n] where id = %d", "delete from t where id = %d",
+					"insert into t (id) values (%d) on conflict (id) do update set n = -t.n, tags = array[-t.n]",
+				} {
+					besideClerks(level, write, "create "+index)
+					requireEntries(t, w, admin)
+					besideClerks(level, write, "drop index concurrently x")
+				}
+			}
+		}
+	})
+}
+
+// The wait for an old snapshot shows in the wait graph, and ends at the database's border.
+func TestConcurrentIndexWaitsForSnapshotsOfItsDatabase(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w, old, admin := writerAndAdmin(t)
+		defer old.Close(t.Context())
+		defer admin.Close(t.Context())
+		run(t, admin, "create table t (id int primary key, n int)")
+		run(t, admin, "create database elsewhere")
+		stranger, err := w.Engines[2].Connect(t.Context(), query.Client{User: "root", Database: "elsewhere"}, func(*sqlstate.Error) {}, nil)
+		require.NoError(t, err)
+		defer stranger.Close(t.Context())
+		sqltest.RunEach(t, stranger, "create table t (id int)", "begin", "select from t")
+		sqltest.RunEach(t, old, "begin read only", "select from t")
+		run(t, admin, "create index concurrently x on t (n)")
+
+		sqltest.RunEach(t, old, "commit", "begin", "select from t")
+		run(t, admin, "select pg_advisory_lock(1)")
+		waits := runBehind(t, old, "select pg_advisory_xact_lock(1)", time.Second)
+		_, err = admin.Run(t.Context(), "create index concurrently y on t (n)")
+		if sqlstate.Of(err) != sqlstate.DeadlockDetected {
+			require.Equal(t, sqlstate.DeadlockDetected, sqlstate.Of(<-waits))
+		}
+	})
+}
+
+// A second migrator waits for the lock of the first, outside of a transaction.
+func TestConcurrentIndexIgnoresWaitingMigrator(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		_, second, first := writerAndAdmin(t)
+		defer second.Close(t.Context())
+		defer first.Close(t.Context())
+		sqltest.RunEach(t, first, "create table t (id int primary key, n int)", "select pg_advisory_lock(1)")
+		waits := runBehind(t, second, "select pg_advisory_lock(1)", time.Second)
+		sqltest.RunEach(t, first, "create index concurrently x on t (n)", "select pg_advisory_unlock(1)")
+		require.NoError(t, <-waits)
+	})
+}
+
 // The build writes the entry of a row after a writer has begun to replace it.
 func TestConcurrentIndexSparesWriterOfBackfilledRow(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
@@ -176,13 +258,6 @@ func TestConcurrentIndexAfterOldWriters(t *testing.T) {
 		require.NoError(t, <-done)
 		requireEntries(t, w, admin)
 
-		run(t, old, "begin isolation level repeatable read")
-		run(t, old, "select 1")
-		run(t, admin, "create index concurrently y on t (n)") // it does not wait for ever for a transaction that may never write
-		run(t, old, "insert into t values (5, 5)")
-		run(t, old, "commit")
-		requireEntries(t, w, admin)
-
 		run(t, old, "begin")
 		run(t, old, "insert into t values (6, 6)")
 		play(t, admin, []step{
@@ -212,13 +287,6 @@ func TestConcurrentIndexUnderLoad(t *testing.T) {
 						fmt.Sprint("delete from t where id = ", 100*i+r.IntN(20)), "commit",
 					} {
 						_, err := s.Run(t.Context(), sql)
-						var aborted *txn.AbortedError
-						if errors.As(err, &aborted) && level != "read committed" && !strings.HasPrefix(aborted.Key, catalog.Home) {
-							// The backfill has written an entry after the snapshot.
-							t.Logf("%s: %s: %v", level, sql, aborted)
-							_, _ = s.Run(t.Context(), "rollback") // there is no transaction after a failed COMMIT
-							break
-						}
 						assert.NoError(t, err, "%s: %s", level, sql)
 						time.Sleep(time.Duration(r.IntN(40)) * time.Millisecond)
 					}

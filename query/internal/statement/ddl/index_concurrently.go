@@ -25,7 +25,7 @@ import (
 func (ch *Change) awaitSparedWriters(ctx context.Context) error {
 	schema := ch.Host.LatestSchema()
 	if named := ch.namedLocks(schema); len(named) > 0 {
-		return ch.DB.AwaitWriters(ctx, schema.Table(named[0].Table), false)
+		return ch.DB.AwaitWriters(ctx, schema.Table(named[0].Table))
 	}
 	return nil
 }
@@ -33,7 +33,7 @@ func (ch *Change) awaitSparedWriters(ctx context.Context) error {
 // endOldWriters completes an AlterInSteps of a table: it waits for the old writers, and aborts any that remain. also runs in the same
 // transaction, and may be nil.
 func (ch *Change) endOldWriters(ctx context.Context, table *catalog.Table, also func(tx *txn.Tx, t *catalog.Table) error) error {
-	if err := ch.DB.AwaitWriters(ctx, table, true); err != nil {
+	if err := ch.DB.AwaitWriters(ctx, table); err != nil {
 		return err
 	}
 	return ch.DB.Change(ctx, func(tx *txn.Tx, schema *catalog.Schema) (err error) {

@@ -143,7 +143,8 @@ func TestFillingIndex(t *testing.T) {
 			return err
 		}))
 		play(t, s, []step{
-			{"update t set c = 1 where a = 1", nil}, // which puts it into the index
+			{"update t set b = 8 where a = 1", nil},
+			{"update t set b = 7 where a = 1", nil}, // which puts it into the index
 			{"insert into t values (3, 7, 0) on conflict (b) do nothing", []string{"!42P10"}},
 			{"insert into t values (3, 7, 0)", []string{"!23505"}},
 			{"select (select a from t x where x.b = t.b) from t", []string{"!21000"}}, // and not just one of the duplicates

@@ -9,6 +9,7 @@
 //	largevalues.go      values that are stored out of line, in pieces
 //	carried.go          those that an UPDATE keeps without reading them
 //	newkeys.go          the locks on new unique keys at READ COMMITTED
+//	backfill.go         the locks on entries of indexes that are being filled
 //	upsert*.go          the buffer and the locks of INSERT ... ON CONFLICT
 //	changedrows.go      the rows of a statement, in memory or in a temporary file
 //	repeats.go          rows that the join of an UPDATE or DELETE returns twice

@@ -9,8 +9,7 @@ import (
 )
 
 // ChangedTokens returns the entries of a row in the table's inverted indexes, without those that other has too. other is nil or the
-// row's other version. An index that is being filled may lack the entries of other, so none is left out there. The table and the rows
-// include the values that indexes compute: see WithComputed.
+// row's other version. The table and the rows include the values that indexes compute: see WithComputed.
 func ChangedTokens(t *catalog.Table, values, other []value.Value) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		for i := range t.Indexes {
@@ -18,7 +17,7 @@ func ChangedTokens(t *catalog.Table, values, other []value.Value) iter.Seq2[stri
 			if !x.HasTokens {
 				continue
 			}
-			if other == nil || x.Filling || !SameColumns(t.Key, values, other) {
+			if other == nil || !SameColumns(t.Key, values, other) {
 				except = nil
 			} else if isEntryUnchanged(x, values, other) {
 				continue

@@ -22,12 +22,14 @@ type Store struct {
 	kept      map[int]LargeValues
 	stored    int
 	hasRowIDs bool // also the new rows
+	// isRepeatableRead is as in LockBackfilled.
+	isRepeatableRead bool
 }
 
 // OpenStore returns the store for rows, which the caller then passes to Put in their order, without repeats. If several rows change their
 // keys, it deletes all old versions first, so that rows can swap keys.
-func (w Writer) OpenStore(ctx context.Context, tx *txn.Tx, c *binder.Change, rows *ChangedRows) (Store, error) {
-	s := Store{w: w, tx: tx, change: c}
+func (w Writer) OpenStore(ctx context.Context, tx *txn.Tx, c *binder.Change, rows *ChangedRows, isRepeatableRead bool) (Store, error) {
+	s := Store{w: w, tx: tx, change: c, isRepeatableRead: isRepeatableRead}
 	if rows.More == nil && len(rows.Rows) <= 1 {
 		return s, nil
 	}
@@ -42,7 +44,7 @@ func (w Writer) OpenStore(ctx context.Context, tx *txn.Tx, c *binder.Change, row
 	kept, n := map[int]LargeValues{}, 0
 	s.kept = kept
 	return s, rows.EachDistinctChunk(c, func(chunk [][]value.Value) error {
-		list, err := deleteChangedKeys(ctx, tx, c, chunk, len(kept) < maxKeepingRows)
+		list, err := deleteChangedKeys(ctx, tx, c, chunk, len(kept) < maxKeepingRows, isRepeatableRead)
 		for i, large := range list {
 			if len(large) > 0 {
 				kept[n+i] = large
@@ -89,7 +91,7 @@ func (s *Store) Put(ctx context.Context, rows [][]value.Value) (stored int, err 
 	// 2. Delete the keys and the large values that only the old versions have.
 	var kept []LargeValues
 	if c.Old && s.kept == nil {
-		if kept, err = deleteOldRows(ctx, tx, t, old[:n], next[:n], before, after); err != nil {
+		if kept, err = deleteOldRows(ctx, tx, t, old[:n], next[:n], before, after, s.isRepeatableRead); err != nil {
 			return 0, err
 		}
 	}
@@ -154,7 +156,7 @@ func appendUniqueKeys(keys []string, list []catalog.Entry) []string {
 }
 
 // deleteChangedKeys is deleteOldRows for rows of an UPDATE whose new versions are not checked yet. Without mayKeep these keep no large values.
-func deleteChangedKeys(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [][]value.Value, mayKeep bool) ([]LargeValues, error) {
+func deleteChangedKeys(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [][]value.Value, mayKeep, isRepeatableRead bool) ([]LargeValues, error) {
 	old, next := appendVersions(nil, nil, c, rows)
 	before, err := WithComputedOrNone(ctx, tx, c.Table, old)
 	if err != nil {
@@ -167,12 +169,15 @@ func deleteChangedKeys(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [
 	if !mayKeep {
 		next = make([][]value.Value, len(rows))
 	}
-	return deleteOldRows(ctx, tx, c.Table, old, next, before, after)
+	return deleteOldRows(ctx, tx, c.Table, old, next, before, after, isRepeatableRead)
 }
 
 // deleteOldRows deletes the old versions of rows and their index entries, except for the keys that the next versions have too. before and
 // after are the same with the values that indexes compute. It returns the large values that each row keeps, or nil if no row has any.
-func deleteOldRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, old, next, before, after [][]value.Value) ([]LargeValues, error) {
+func deleteOldRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, old, next, before, after [][]value.Value, isRepeatableRead bool) ([]LargeValues, error) {
+	if err := LockBackfilled(ctx, tx, t, before[:len(old)], after, isRepeatableRead); err != nil {
+		return nil, err
+	}
 	kept, err := releaseLargeValues(ctx, tx, t, old, next)
 	for i := 0; err == nil && i < len(old); i++ {
 		if err = removeRow(ctx, tx, t.Computed(), before[i], after[i]); err == nil {
@@ -219,11 +224,11 @@ func changedEntries(t *catalog.Table, list []catalog.Entry, other, values []valu
 	return left
 }
 
-// isEntryUnchanged reports whether two versions of a row with the same primary key have the same entry in an index. It
-// returns false while the index is being filled.
+// isEntryUnchanged reports whether two versions of a row with the same primary key have the same entry in an index. If that
+// is being filled, the backfill writes the entry.
 func isEntryUnchanged(x *catalog.Index, a, b []value.Value) bool {
 	hasEntry := x.HasEntry(a)
-	return !x.Filling && hasEntry == x.HasEntry(b) && (!hasEntry || SameColumns(x.Columns, a, b))
+	return hasEntry == x.HasEntry(b) && (!hasEntry || SameColumns(x.Columns, a, b))
 }
 
 // SameColumns reports whether two rows have identical values in the given columns. It compares representations, not by SQL equality.
@@ -245,7 +250,7 @@ func countWrites(c *binder.Change, rows [][]value.Value) (total int) {
 		}
 		total++
 		for _, x := range t.Indexes {
-			if x.Filling || !SameColumns(x.Inputs(), old, next) {
+			if !SameColumns(x.Inputs(), old, next) {
 				total += 2
 			}
 		}

@@ -1,0 +1,47 @@
+package rowwriter
+
+import (
+	"context"
+
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
+	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/txn/lock"
+)
+
+// LockBackfilled locks the entries that rows lose in indexes which are being filled, where the backfill's write of an entry would abort the
+// transaction: in a unique index, whose entry it reads, and at REPEATABLE READ, where the first committer wins. A lock moves the snapshot
+// beyond an earlier write, and makes a later one wait. The rows include the values that indexes compute, and a new version is nil if there
+// is none.
+func LockBackfilled(ctx context.Context, tx *txn.Tx, t *catalog.Table, before, after [][]value.Value, isRepeatableRead bool) error {
+	var keys []string
+	for i := range t.Indexes {
+		if x := &t.Indexes[i]; !x.Filling || tx.PerStatement() || (!x.Unique && !isRepeatableRead) {
+			continue
+		}
+		computed := t.Computed()
+		x := &computed.Indexes[i]
+		for row := 0; row < len(before) && tx.Locks()+len(keys) < maxLockedInserts; row++ {
+			old, next := before[row], after[row]
+			if next != nil && !SameColumns(t.Key, old, next) {
+				next = nil
+			}
+			switch {
+			case next != nil && isEntryUnchanged(x, old, next):
+			case x.HasTokens:
+				for key := range computed.TokenEntries(x, old, next) {
+					keys = append(keys, key)
+				}
+			default:
+				if e := computed.IndexEntry(x, old); e.Key != "" {
+					keys = append(keys, e.Key)
+				}
+			}
+		}
+	}
+	if len(keys) == 0 {
+		return nil
+	}
+	return lockwait.LockAll(ctx, tx, keys, lock.Exclusive)
+}
