@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 
 # The pinned tools. The linters in Go have their versions in .ci/tools/go.mod.
-go_version=go1.26.8 # unless the machine has another release of this minor version
+go_version=go1.27.5 # unless the machine has another release of this minor version
 shellcheck_version=0.9.0
 ci_cache=${XDG_CACHE_HOME:-$HOME/.cache}/phantomdb-ci
 

@@ -147,7 +147,7 @@ jobs:
   suites:
     runs-on: ubuntu-24.04
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init
     timeout-minutes: 180
     steps:
@@ -191,7 +191,7 @@ jobs:
   pgbench:
     runs-on: ubuntu-24.04
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # The script limits the servers' memory by control groups. --init reaps the processes of a stopped PostgreSQL.
       options: --init --cgroupns=host --volume /sys/fs/cgroup:/sys/fs/cgroup:rw
     timeout-minutes: 90
@@ -336,7 +336,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
         with:
-          go-version: '1.26.x'
+          go-version: '1.27.x'
           check-latest: true
           cache: false
       - run: .ci/check/postgres go test -timeout=80m -v -run "$TESTS" ./harness/internal/repocheck -readme.whole

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// currentBuild describes what determines the allocations of the running program, such as "go1.26 linux/amd64 cgo". It
+// currentBuild describes what determines the allocations of the running program, such as "go1.27 linux/amd64 cgo". It
 // omits the patch version: those rarely change allocations, and the check would end unnoticed with each of them.
 func currentBuild() string {
 	var settings []debug.BuildSetting

@@ -16,7 +16,7 @@
 //
 // go test -budget.update creates or rewrites the file. It keeps comments and the order of lines.
 //
-//	# build: go1.26 linux/amd64 cgo
+//	# build: go1.27 linux/amd64 cgo
 //	lookup  allocs       3     2  copies the key, which callers may reuse [3]
 //	lookup  bytes       96   112
 //	lookup  reads        1     1

@@ -4,7 +4,7 @@ description: Installs Go, and restores the modules, the build cache and the tool
 inputs:
   go-version:
     description: The version of Go.
-    default: '1.26.x'
+    default: '1.27.x'
 
 outputs:
   unsaved-key:

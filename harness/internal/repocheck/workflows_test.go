@@ -123,7 +123,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@0123456789012345678901234567890123456789 # v6.5.0
         with:
-          go-version: '1.26.x'
+          go-version: '1.27.x'
           check-latest: true
       - run: .ci/run
 `
@@ -134,7 +134,7 @@ jobs:
 		{"contents: read", "contents: write", "permissions map[contents:write]"},
 		{"  group: x", "  cancel-in-progress: true", "no concurrency group"},
 		{"timeout-minutes: 10", "runs-on: x", "x: no timeout-minutes"},
-		{"'1.26.x'", "'1.25.x'", "expected go-version"},
+		{"'1.27.x'", "'1.26.x'", "expected go-version"},
 		{"check-latest: true", "cache: true", "expected go-version"},
 		{"persist-credentials: false", "fetch-depth: 0", "expected persist-credentials: false"},
 		{".ci/run", "echo ${{ github.head_ref }}", "an expression in a script"},

@@ -3,7 +3,7 @@
 #   docker run -i --rm phantomdb user phantom < password.txt > users
 #   docker run -d --name phantomdb --stop-timeout 60 -v phantomdb:/data -v "$PWD/users:/users:ro" -p 127.0.0.1:5432:5432 phantomdb serve --data /data/node --sql 0.0.0.0:5432 --users /users
 # --stop-timeout is longer than --drain, in which clients end what they have under way.
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 ARG TARGETARCH
 WORKDIR /src
 COPY go.mod go.sum ./

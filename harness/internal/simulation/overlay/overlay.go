@@ -14,7 +14,7 @@ import (
 )
 
 // knownVersions are the releases of Go for whose runtimes the edits are written.
-var knownVersions = []string{"go1.26", "go1.27"}
+var knownVersions = []string{"go1.27"}
 
 // added has the new files of the standard library, each named after its package.
 //

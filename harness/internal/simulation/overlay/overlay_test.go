@@ -74,8 +74,8 @@ func TestUnsuitableToolchainsAreExplained(t *testing.T) {
 	}
 	for want, toolchain := range map[string]Toolchain{
 		"and go1.27, not that of go1.99.1":               {Root: root, Version: "go1.99.1"},
-		"has downloaded to":                              {Root: root, Version: "go1.26.2", ModuleCache: filepath.Dir(root)},
-		"of go1.26.2 is not as the simulator expects it": {Root: root, Version: "go1.26.2"},
+		"has downloaded to":                              {Root: root, Version: "go1.27.2", ModuleCache: filepath.Dir(root)},
+		"of go1.27.2 is not as the simulator expects it": {Root: root, Version: "go1.27.2"},
 	} {
 		_, err := Write(toolchain, t.TempDir(), false)
 		require.ErrorContains(t, err, want)
