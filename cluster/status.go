@@ -51,6 +51,7 @@ type NodeStatus struct {
 // A ShardStatus describes one shard.
 type ShardStatus struct {
 	ID         meta.ShardID     `json:"id"`
+	Span       string           `json:"span"` // see outline
 	Generation uint64           `json:"generation"`
 	Members    []string         `json:"members"`
 	Want       int              `json:"want"`               // the number of replicas that it should have
@@ -84,7 +85,7 @@ func (n *Node) Status(ctx context.Context) *Status {
 	work.Wait()
 	shards := map[meta.ShardID]*ShardStatus{}
 	for _, sh := range s.Shards() {
-		at := ShardStatus{ID: sh.ID, Generation: sh.Generation, Want: max(sh.Want, s.Replicas), Unavailable: reasonNoLeader}
+		at := ShardStatus{ID: sh.ID, Span: outline(sh), Generation: sh.Generation, Want: max(sh.Want, s.Replicas), Unavailable: reasonNoLeader}
 		for _, m := range sh.Members {
 			at.Members = append(at.Members, m.String())
 			if m.Learner {
@@ -233,3 +234,18 @@ func (n *Node) Ops() uint64 { return n.ops.Load() }
 // CountRequest counts a request that this node's own replica has answered in the place of its leader. Without it, such a load would not
 // show that shards are worth splitting.
 func (n *Node) CountRequest() { n.ops.Add(1) }
+
+// outline returns the span of a shard without its keys, such as "[key, end)", and "meta" for the meta group.
+func outline(sh *meta.Shard) string {
+	if sh.ID == meta.MetaShard {
+		return "meta"
+	}
+	start, end := "key", "key"
+	if sh.Span.Start == "" {
+		start = "start"
+	}
+	if sh.Span.End == "" {
+		end = "end"
+	}
+	return "[" + start + ", " + end + ")"
+}
