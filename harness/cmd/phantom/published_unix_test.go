@@ -61,7 +61,7 @@ func TestPublishedFilesHaveNoSecrets(t *testing.T) {
 	slowtest.Mark(t)
 	node, _ := serving(t)
 	address, out := "postgres://phantom:planted-in-the-url@"+node["sql"]+"/phantom?password=planted-in-the-query", t.TempDir()
-	mustRunSQL(t, "create table orders (id int primary key, n int); insert into orders values (1, 1)", address)
+	mustRunSQL(t, "create table orders (id int primary key, n int, mail text); insert into orders values (1, 1, 'in-a-row@example.com')", address)
 	t.Setenv("SHOP_KEY", "planted-in-a-variable")
 	t.Setenv("PGPASSWORD", "planted-in-pgpassword")
 	t.Setenv("PGOPTIONS", "-c app.key=planted-in-an-option")
@@ -74,6 +74,7 @@ func TestPublishedFilesHaveNoSecrets(t *testing.T) {
 	inputs := benchtest.Files(t, "using: planted-in-a-log\n"+benchtest.Head+benchtest.Put+"panic: planted-in-a-variable redis://:planted-in-a-log@db1\nFAIL\ta.b/c\t1s\n",
 		benchtest.Head+benchtest.Put+"PASS\n")
 	read, fails := scriptFile(t, "read.sql", "select n from orders where ':key' <> '';"), scriptFile(t, "fails.sql", "select (':key ' || current_setting('app.key'))::int;")
+	quotes := scriptFile(t, "quotes.sql", "select mail::int from orders;") // only the terminal may have the row
 
 	gate := []string{"HEAD^", "--benchtime=10x", "--layouts=1", "--no-turns", "--prepare", "TOKEN=planted-in-a-command true"}
 	load := []string{"-D", "key=planted-in-a-definition", "-c=2", "--for=1s", "--warmup=0s", "--lag=1"}
@@ -88,9 +89,12 @@ func TestPublishedFilesHaveNoSecrets(t *testing.T) {
 		{cli.StatusMissing, []string{"trend", "add", inputs[0], "--commit=HEAD", "--store=@trend"}},
 		{cli.StatusMissing, []string{"trend", "show", "--all", "--store=@trend", "--json=@trend.json"}},
 		{cli.StatusMissing, []string{"compare", inputs[0], inputs[1], "--json=@compare.json", "--markdown=@compare.md"}},
-		{cli.StatusOK, []string{"report", inputs[0], "-o=@report.html", "--markdown=@report.md"}},
+		{cli.StatusMissing, []string{"report", inputs[0], "-o=@report.html", "--markdown=@report.md"}},
 		{cli.StatusMiss, slices.Concat([]string{"load", read, fails, address, "--rate=max", "--out=@load.txt", "--json=@load.json", "--junit=@load.xml",
 			"--page=@load.html", "--prometheus=@load.prom", "--artifacts=@artifacts"}, load)},
+		{cli.StatusMiss, slices.Concat([]string{"load", read, quotes, address, "--rate=50", "--json=@row.json", "--junit=@row.xml", "--page=@row.html"}, load)},
+		{cli.StatusMissing, slices.Concat([]string{"load", quotes, address, "--rate=max", "--out=@stopped.txt", "--json=@stopped.json", "--page=@stopped.html"}, load)},
+		{cli.StatusMissing, slices.Concat([]string{"versus", read, quotes, address, "other=" + address, "--rate=50", "--rounds=1", "--json=@rows.json", "--page=@rows.html"}, load)},
 		{cli.StatusMissing, slices.Concat([]string{"versus", read, fails, address, "other=" + address, "--rate=50", "--rounds=1", "--out=@versus.txt", "--json=@versus.json", "--page=@versus.html"}, load)},
 		{cli.StatusBadInput, []string{"versus", read, address, "-D", "key=planted-in-a-definition", "--json=@migrate.json", "--markdown=@migrate.md", "--migrate-unconfined",
 			"--migrate=echo {url} --key=planted-in-a-command $SHOP_KEY; false"}},
@@ -111,7 +115,7 @@ func TestPublishedFilesHaveNoSecrets(t *testing.T) {
 			return err
 		}
 		text, err := os.ReadFile(path)
-		if i := strings.Index(string(text), "planted"); i >= 0 {
+		if i := max(strings.Index(string(text), "planted"), strings.Index(string(text), "in-a-row")); i >= 0 {
 			t.Errorf("%s has a secret: %.200s", path, text[max(i-100, 0):])
 		}
 		if filepath.Ext(path) == ".json" {

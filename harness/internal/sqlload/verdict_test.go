@@ -202,10 +202,10 @@ func TestErrorsHaveAnExample(t *testing.T) {
 	out, _ := failing(1, "23505").load(t, "--phase=a 1s 100", "--phase=b 1s 100", "--page="+page)
 	require.Equal(t, 1, strings.Count(out, plantedMessage), out)
 	tables := readPage(t, page).Tables
-	require.Contains(t, tables[len(tables)-1].Rows[0][2].Text, plantedMessage)
+	require.Contains(t, tables[len(tables)-1].Rows[0][2].Text, "order.sql:1: ERROR: ?[? (SQLSTATE 23505)", "a message can quote a row")
 	html, err := os.ReadFile(page)
 	require.NoError(t, err)
-	require.NotContains(t, string(html), "planted <b>")
+	require.NotContains(t, string(html), "planted")
 
 	out, _ = failing(1, "XX000").load(t, "--rate=100")
 	require.NotContains(t, out, "\x1b")

@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/redact"
 )
 
 // A Check compares a number in the database with the transactions that were acknowledged: since the start of the run it must
@@ -30,6 +31,11 @@ type Check struct {
 	Evaluations int      // how often it was compared
 	Violation   string   // the first time that it was not as expected
 	Unanswered  string   // why its query had no answer after the run
+}
+
+// Redact removes the values from the error of the check's query.
+func (c *Check) Redact() {
+	c.Violation, c.Unanswered = redact.Message(c.Violation), redact.Message(c.Unanswered)
 }
 
 // leadingComment matches the comment that names a check. It is part of the query, so that servers' logs name the check too.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/fault"
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
@@ -85,7 +86,8 @@ func (h commandLine) run(ctx context.Context, nodes dbserver.Nodes, node uint64)
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 	cmd.WaitDelay = time.Second // a program that it has left behind may keep its output open
 	if out, err := cmd.CombinedOutput(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
-		return fmt.Errorf("%s: %w\n%s", strings.Join(words, " "), err, strings.TrimSpace(string(out)))
+		// The error ends up in reports, and an argument can be a password.
+		return fmt.Errorf("%s: %w\n%s", words[0], err, publish.Message(strings.TrimSpace(string(out)), h[1:]...))
 	}
 	return nil
 }

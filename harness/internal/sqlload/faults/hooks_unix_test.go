@@ -54,3 +54,9 @@ func TestHooks(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "3:1 db1 db1:5432 $HOME\n3:2 db2 db2:5433 $HOME\n", string(text))
 }
+
+func TestFailedHookRepeatsNoArgument(t *testing.T) {
+	err := commandLine{"sh", "-c", "echo denied: $1; exit 3", "--key", "sw0rdfish"}.run(t.Context(), []*pgconn.Config{{Host: "db1"}}, 1)
+	require.ErrorContains(t, err, "sh: exit status 3\n")
+	require.NotContains(t, err.Error(), "sw0rdfish")
+}

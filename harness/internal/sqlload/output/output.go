@@ -63,6 +63,7 @@ type file struct {
 
 // Finish writes the file.
 func (f *file) Finish(c *cli.Console, r *result.Result) error {
+	r = r.Published()
 	if f.to.Path == "-" {
 		return f.write(r, c.Out)
 	}

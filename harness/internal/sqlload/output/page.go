@@ -142,6 +142,7 @@ var pageStates = map[slo.State]string{slo.Held: "kept", slo.Missed: "missed", sl
 
 // Finish shows the verdict and the final tables, and saves the page.
 func (w *page) Finish(_ *cli.Console, r *result.Result) error {
+	r = r.Published()
 	v := r.Verdict()
 	detail := strings.Trim(causeOfMiss(r, v)+"; "+v.Detail(), "; ")
 	w.end(livepage.Status{State: pageStates[v.State], Sentence: v.Headline, Detail: detail}, finalTables(r, w.outputs.ShowsStatements))
@@ -216,6 +217,7 @@ func (w *page) countErrors(add func()) {
 
 // showCheck updates the state of a check on the page. At a violation, which is its last evaluation, it also raises an alert.
 func (w *page) showCheck(c datacheck.Check) {
+	c.Redact()
 	if c.Violation != "" {
 		w.live.Begin(livepage.Lost, "check "+c.Title()+": "+c.Violation)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/finding"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/redact"
 
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/measure"
@@ -43,7 +44,7 @@ func (w *page) tables() (all []livepage.Table) {
 	}
 	failed := livepage.Table{Title: "Errors", Head: []string{"error", "transactions", "for example"}, Right: []bool{false, true, false}}
 	for _, e := range w.errors.List() {
-		failed.Rows = append(failed.Rows, []livepage.Cell{{Text: e.Name}, {Text: fmt.Sprint(e.Count)}, {Text: e.Example}})
+		failed.Rows = append(failed.Rows, []livepage.Cell{{Text: e.Name}, {Text: fmt.Sprint(e.Count)}, {Text: redact.Message(e.Example)}})
 	}
 	all = append(all, levels, checks, failed, w.nodeTable())
 	return slices.DeleteFunc(all, func(t livepage.Table) bool { return len(t.Rows) == 0 })

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -123,6 +124,16 @@ func (r *Redactor) Error(err error) error {
 	}
 	return errors.New(r.text(err.Error(), goString)) // single quotes are those of our advice
 }
+
+// Message redacts a text that may have the error of a server, for a file of load or versus. Other texts stay as they are.
+func Message(text string) string {
+	if !serverError.MatchString(text) && !strings.Contains(text, "SQLSTATE") {
+		return text
+	}
+	return common().text(text, goString)
+}
+
+var common = sync.OnceValue(func() *Redactor { return New(false) })
 
 // Fields redacts all exported strings that a value leads to, so that no field of a report can be forgotten.
 func (r *Redactor) Fields(v reflect.Value) {

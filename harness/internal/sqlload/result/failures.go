@@ -2,9 +2,11 @@ package result
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/redact"
 )
 
 // ExampleLines returns a line with a message of the server for each SQLSTATE in counts.
@@ -23,6 +25,30 @@ func (r *Result) AllErrors() (all errorkinds.Counts) {
 		all.Merge(run.Result.Errors)
 	}
 	return all
+}
+
+// Published returns the result for a file. The errors of a server can quote rows, so only the terminal gets them whole.
+func (r *Result) Published() *Result {
+	p := *r
+	p.InternalError = redact.Message(r.InternalError)
+	if r.Stopped != nil {
+		p.Stopped = &EarlyStop{r.Stopped.Cause, redact.Message(r.Stopped.Text)}
+	}
+	p.Checks = r.Checks.Clone()
+	for _, c := range p.Checks {
+		c.Redact()
+	}
+	p.Measurements = slices.Clone(r.Measurements)
+	for i, run := range p.Measurements {
+		x := *run.Result
+		x.Errors = nil
+		x.Errors.Merge(run.Result.Errors)
+		for _, kind := range x.Errors {
+			kind.Example = redact.Message(kind.Example)
+		}
+		p.Measurements[i].Result = &x
+	}
+	return &p
 }
 
 // noSuccessText describes a load whose transactions all fail.

@@ -19,6 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/paired"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/output"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/redact"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/result"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -265,20 +266,30 @@ func (v *Comparison) ratios() (all []string) {
 // WriteResults prints the table, and writes the files that the user asked for.
 func (v *Comparison) WriteResults(c *cli.Console, out, page string) error {
 	t := v.table()
+	published := t
+	published.Ratios, published.Checks = redacted(t.Ratios), redacted(t.Checks)
 	errs := []error{cli.Show(c, func() {
 		if out == "-" {
 			v.writeBenchmarkText(c.Out)
 		} else {
 			t.print(c, fmt.Sprintf("%s, %d clients, %s of %v", v.Config.Title(), v.Config.Clients, textfmt.Plural(v.Rounds, "round"), v.Config.Length))
 		}
-	}, cli.JSON(&v.JSON, v.record(t)))}
+	}, cli.JSON(&v.JSON, v.record(published)))}
 	if out != "" && out != "-" {
 		errs = append(errs, wholefile.Write(out, func(w io.Writer) error { v.writeBenchmarkText(w); return nil }))
 	}
 	if page != "" {
-		errs = append(errs, wholefile.Write(page, func(w io.Writer) error { return v.writePage(w, t) }))
+		errs = append(errs, wholefile.Write(page, func(w io.Writer) error { return v.writePage(w, published) }))
 	}
 	return errors.Join(errs...)
+}
+
+// redacted returns lines for a file. The errors of a server can quote rows.
+func redacted(lines []string) (all []string) {
+	for _, line := range lines {
+		all = append(all, redact.Message(line))
+	}
+	return all
 }
 
 // print prints the wrong results in red and the ratios, and then the facts and figures with a column for each server.
@@ -321,7 +332,7 @@ func (v *Comparison) writeBenchmarkText(w io.Writer) {
 			}
 		}
 	}
-	output.WriteComments(w, slices.Concat(v.WrongResults(), v.unevaluatedChecks()))
+	output.WriteComments(w, redacted(slices.Concat(v.WrongResults(), v.unevaluatedChecks())))
 	output.WriteTextTrailer(w, v.Status() != cli.StatusMiss)
 }
 
