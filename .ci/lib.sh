@@ -220,7 +220,7 @@ judge() {
 	cat "$to/check.log" >>"$to/check.txt"
 	cat "$to/check.txt"
 	# Write a report if check could read the results; otherwise there is only its error.
-	"$to/phantom" report "${all[@]}" -o "$to/report.html" --markdown "$to/summary.md" || cp "$to/check.txt" "$to/summary.md"
+	"$to/phantom" report "${all[@]}" -o "$to/report.html" --markdown "$to/summary.md" || [ $? = 3 ] || cp "$to/check.txt" "$to/summary.md"
 	summary "$to/summary.md"
 	return "$status"
 }

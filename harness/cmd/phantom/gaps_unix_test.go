@@ -38,11 +38,14 @@ func TestGapIsNeverStatusZero(t *testing.T) {
 		}
 	}
 
-	results := benchtest.Head + strings.Repeat("BenchmarkPut/clients=1-2 5000 100 ns/op 9 ops/s 8 msgs/op\nBenchmarkPut/clients=2-2 5000 100 ns/op 9 ops/s 8 msgs/op\n", 10) + benchtest.Capacity
+	results := benchtest.Head + strings.Repeat("BenchmarkPut/clients=1-2 5000 100 ns/op 9 ops/s 8 msgs/op\nBenchmarkPut/clients=2-2 5000 100 ns/op 9 ops/s 8 msgs/op\n"+
+		strings.TrimSuffix(benchtest.Capacity, "PASS\n"), 10) + "PASS\n"
 	const lost = "BenchmarkGet-2 5000 100 ns/op\n"
 	tryGaps("a.txt", results, []string{"BenchmarkGet-2 5000 1o0 ns/op\n", "BenchmarkGet-2 5000 10", lost, "--- FAIL: BenchmarkGet\nFAIL\n", "\x00"},
 		[]string{"compare", file("old.txt", results), "INPUT"},
 		[]string{"check", "INPUT", "--baselines", file("a.baseline", "band put\nbench: a.b/c Put/clients=1\nunit: msgs/op\nvalue: 8\nallow: 0\nruns: 20\nleast: 1\nreason: a test\n")},
+		[]string{"report", "INPUT", "--markdown=-"},
+		[]string{"report", file("old.txt", results), "INPUT", "--markdown=-"},
 		[]string{"scale", "INPUT"},
 		[]string{"plan", "INPUT"},
 		[]string{"trend", "add", "INPUT", "--commit=1234567", "--store", dir},

@@ -21,7 +21,7 @@ const waiting = "BenchmarkPut/clients=64-2 500 10000 ops/s 6400000 avg-ns\nBench
 // The what-if alternates with the unchanged case, and the result is printed next to what
 // was expected.
 func TestAdviceIsVerified(t *testing.T) {
-	f := benchtest.Files(t, strings.Replace(benchtest.Head, "standard", "quick", 1)+waiting)
+	f := benchtest.Files(t, strings.Replace(benchtest.Head, "standard", "quick", 1)+waiting+"PASS\n")
 	var order []string
 	run := func(_ context.Context, args, env []string, out io.Writer) (int, error) {
 		require.Equal(t, []string{"test", "-C"}, args[:2])

@@ -49,9 +49,9 @@ times each, and compares the result with the prediction.
 Without -o, --markdown or --json it writes report.html. A file is written
 atomically. Results of several machines are shown apart and get no verdict.
 
-Exit status: 0 if the report is written, whatever it says (check fails where an
-expectation is missed); 2 if the input is invalid, and nothing is
-written then.
+Exit status: 0 if the report is written, whatever its verdict (check fails where an
+expectation is missed); 2 if the input is invalid, and nothing is written then; 3 if
+it is written, but a file has failed, truncated or malformed results.
 `,
 	}
 }
@@ -112,7 +112,17 @@ func runReport(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 	if err == nil {
 		err = s.write(c, m.WriteHTML, m.WriteMarkdown, m.WriteJSON)
 	}
-	return benchio.Finish(c, "report", err, cli.StatusOK)
+	return benchio.Finish(c, "report", err, statusOfReport(tables))
+}
+
+// statusOfReport returns the exit status for a written report of some tables.
+func statusOfReport(tables []*results.Table) int {
+	for _, t := range tables {
+		if slices.ContainsFunc(t.Problems, func(p results.Problem) bool { return p.Kind.Partial() }) {
+			return cli.StatusMissing
+		}
+	}
+	return cli.StatusOK
 }
 
 // isReportable reports whether results can be used for a report, and prints the problems that prevent it. It accepts
@@ -159,7 +169,7 @@ func (s *reportSpec) writeComparisonReport(c *cli.Console, tables []*results.Tab
 	if status != cli.StatusOK {
 		return status
 	}
-	return benchio.Finish(c, "report", s.write(c, r.WriteHTML, r.WriteMarkdown, r.WriteJSON), cli.StatusOK)
+	return benchio.Finish(c, "report", s.write(c, r.WriteHTML, r.WriteMarkdown, r.WriteJSON), statusOfReport(tables))
 }
 
 // build reads the artifacts and baselines and creates the model.

@@ -18,7 +18,7 @@ import (
 )
 
 func TestReportWritesEveryForm(t *testing.T) {
-	f := benchtest.Files(t, benchtest.Head+benchtest.Put, ours)
+	f := benchtest.Files(t, benchtest.Head+benchtest.Put+"PASS\n", ours)
 	dir := t.TempDir()
 	page, summary := filepath.Join(dir, "night.html"), filepath.Join(dir, "night.md")
 	out, errs, status := phantom(t, clitest.NoGo, "report", f[0], "--baselines", f[1], "-o", page, "--markdown", summary, "--json", "-")
@@ -39,7 +39,7 @@ func TestReportWritesEveryForm(t *testing.T) {
 
 // A missed baseline is reported, and does not fail the command.
 func TestReportOfAMissIsWritten(t *testing.T) {
-	f := benchtest.Files(t, benchtest.Head+strings.Replace(benchtest.Put, "2000 ops/s", "20 ops/s", 1), ours)
+	f := benchtest.Files(t, benchtest.Head+strings.Replace(benchtest.Put, "2000 ops/s", "20 ops/s", 1)+"PASS\n", ours)
 	out, errs, status := phantom(t, clitest.NoGo, "report", f[0], "--baselines", f[1], "--markdown", "-")
 	require.Zero(t, status, errs)
 	require.True(t, strings.HasPrefix(out, "## ✕ 1 of 4 expectations is missed."), out)
@@ -47,7 +47,7 @@ func TestReportOfAMissIsWritten(t *testing.T) {
 
 // Outside of a module there are no baselines, and the page has a usual name.
 func TestReportByItself(t *testing.T) {
-	f := benchtest.Files(t, benchtest.Head+benchtest.Put)
+	f := benchtest.Files(t, benchtest.Head+benchtest.Put+"PASS\n")
 	t.Chdir(t.TempDir())
 	_, errs, status := phantom(t, clitest.NoGo, "report", f[0])
 	require.Zero(t, status, errs)
@@ -58,7 +58,7 @@ func TestReportByItself(t *testing.T) {
 
 // Results of two machines are shown apart; check refuses them.
 func TestReportTakesSeveralMachines(t *testing.T) {
-	f := benchtest.Files(t, benchtest.Head+benchtest.Put, strings.Replace(benchtest.Head, "cpu: c", "cpu: d", 1)+benchtest.Put)
+	f := benchtest.Files(t, benchtest.Head+benchtest.Put+"PASS\n", strings.Replace(benchtest.Head, "cpu: c", "cpu: d", 1)+benchtest.Put+"PASS\n")
 	out, errs, status := phantom(t, clitest.NoGo, "report", f[0], f[1], "--markdown", "-")
 	require.Zero(t, status, errs)
 	require.Contains(t, out, "- **mixed** The results come from 2 machines")
@@ -119,7 +119,7 @@ func TestReportRefusesBadInput(t *testing.T) {
 func TestReportOfAnyBenchmark(t *testing.T) {
 	f := benchtest.Files(t, "goos: linux\npkg: example.com/acme/codec\nBenchmarkEncode-8 100 230 ns/op 2 allocs/op 3 cats\nBenchmarkDecode-8 \tno figures\nPASS\nok  \texample.com/acme/codec\t1s\n")
 	page, errs, status := phantom(t, clitest.NoGo, "report", f[0], "-o", "-")
-	require.Zero(t, status, errs)
+	require.Equal(t, cli.StatusMissing, status, errs)
 	require.Contains(t, page, "<title>1 benchmark, each by itself. example.com/acme/codec</title>")
 	require.Contains(t, page, "parsing iteration count: invalid syntax")
 	require.Contains(t, page, ">Encode-8</a>")

@@ -34,7 +34,7 @@ func readPipe(t *testing.T) (path string, text func() string) {
 }
 
 func TestReportWritesToAPipe(t *testing.T) {
-	f := benchtest.Files(t, benchtest.Head+benchtest.Put)
+	f := benchtest.Files(t, benchtest.Head+benchtest.Put+"PASS\n")
 	path, text := readPipe(t)
 	_, errs, status := phantom(t, clitest.NoGo, "report", f[0], "-o", path)
 	require.Zero(t, status, errs)

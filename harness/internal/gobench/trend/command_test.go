@@ -112,6 +112,8 @@ func TestTrendWithTornFile(t *testing.T) {
 	require.Equal(t, cli.StatusMissing, status)
 	require.Contains(t, errs, "phantom trend show: "+files[0]+": torn or edited: ")
 	require.Contains(t, out, "15 runs from")
+	_, _, status = phantom(t, clitest.NoGo, "trend", "report", "--store", store, "--markdown", "-")
+	require.Equal(t, cli.StatusMissing, status)
 }
 
 func TestTrendAddTakesTheEnvironment(t *testing.T) {

@@ -26,7 +26,8 @@ Examples:
 
 Without -o and --markdown it writes trend.html.
 
-Exit status: 0 if the report is written, whatever it says; 2 if not.
+Exit status: 0 if the report is written, whatever its verdict; 2 if not; 3 if it lacks
+runs whose files are damaged.
 `,
 	}
 }
@@ -61,6 +62,9 @@ func trendReport(_ context.Context, c *cli.Console, self *cli.Command, args []st
 	if err != nil {
 		cli.Complain(c, self.Name, err)
 		return cli.StatusBadInput
+	}
+	if len(problems) > 0 {
+		return cli.StatusMissing
 	}
 	return cli.StatusOK
 }
