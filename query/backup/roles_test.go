@@ -37,6 +37,8 @@ func TestRestoreRoles(t *testing.T) {
 		require.Equal(t, "t|ann|{ann=arwdDxt/ann,bob=r/ann}\nu|phantom|NULL", ask(t, other, access))
 
 		ask(t, other, "drop table t, u, own")
+		require.ErrorContains(t, restoreInto(t, other, dir, backup.RestoreOptions{}), `the cluster has role "dora"`)
+		ask(t, other, "drop role dora")
 		_, err = backup.Restore(t.Context(), other, open(t, dir), backup.RestoreOptions{})
 		require.NoError(t, err)
 		require.Equal(t, want, ask(t, other, access))
@@ -106,6 +108,7 @@ func TestRestoredDatabaseIsNoMoreOpen(t *testing.T) {
 
 		ask(t, to, "create role interns")
 		require.NoError(t, restoreInto(t, to, dir, backup.RestoreOptions{Database: "phantom", As: "whole"}))
-		require.Equal(t, "whole|{default_transaction_read_only=on}", ask(t, to, "select datname, setconfig from pg_db_role_setting join pg_database d on d.oid = setdatabase"))
+		require.Equal(t, "bare|{default_transaction_read_only=on}\nwhole|{default_transaction_read_only=on}",
+			ask(t, to, "select datname, setconfig from pg_db_role_setting join pg_database d on d.oid = setdatabase order by 1"))
 	})
 }

@@ -53,8 +53,8 @@ func (b Backup) get(key string) []byte {
 	return nil
 }
 
-// checkClusterEmpty returns the cluster's directory. It fails if the cluster has tables, sequences, functions or types, or databases that
-// the backup does not have. It aborts the open transactions that have created tables.
+// checkClusterEmpty returns the cluster's directory. It fails if the cluster has tables, sequences, functions or types, or databases or
+// roles that the backup does not have. It aborts the open transactions that have created tables.
 func (b Backup) checkClusterEmpty(ctx context.Context, tx *txn.Tx) (*Directory, error) {
 	d, err := LoadDirectory(ctx, tx, nil)
 	if err != nil {
@@ -65,6 +65,16 @@ func (b Backup) checkClusterEmpty(ctx context.Context, tx *txn.Tx) (*Directory, 
 		return nil, err
 	}
 	const hint = "To restore a single database or table into this cluster, name it."
+	from, to, err := b.rolesAndThoseOf(ctx, tx)
+	if err != nil {
+		return nil, err
+	}
+	for _, role := range to.Created() {
+		if from.Find(role.Name) == nil {
+			return nil, sqlstate.New(sqlstate.ObjectInUse, "the cluster has role %q, which the backup lacks: a backup of all databases can only be restored into an empty cluster",
+				role.Name).With("", "Drop the role, restore as the user "+FirstRoleName+", and create the role again.")
+		}
+	}
 	for _, db := range d.Databases {
 		if db.ID != 0 && db.Name != postgresName && names[db.Name] == nil {
 			return nil, sqlstate.New(sqlstate.ObjectInUse, "the cluster has database %q: a backup of all databases can only be restored into an empty cluster", db.Name).With("", hint)

@@ -113,10 +113,15 @@ func (c archiveCatalog) Publish(ctx context.Context, tx *txn.Tx, rows []txn.Row,
 		if err := b.PublishDatabase(ctx, tx, q.Database, q.As, note.Database); err != nil {
 			return err
 		}
-		if q.Bare {
+		if c.entry != nil {
 			return c.replaceEntry(ctx, tx, q.As)
 		}
-		return cmp.Or(b.RequireRolesOfDatabase(ctx, tx, q.Database), b.RestoreRoleSettings(ctx, tx, q.Database, note.Database.ID))
+		if !q.Bare { // a role may have been dropped since Reserve
+			if err := b.RequireRolesOfDatabase(ctx, tx, q.Database); err != nil {
+				return err
+			}
+		}
+		return b.RestoreRoleSettings(ctx, tx, q.Database, note.Database.ID)
 	case note.Table == nil:
 		return b.PublishAll(ctx, tx, archive.ProgressKeys)
 	}

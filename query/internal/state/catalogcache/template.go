@@ -14,11 +14,8 @@ func (d *Database) CopyDatabase(ctx context.Context, template string, entry cata
 	return s.CopyDatabase(ctx, template, entry.Name)
 }
 
-// replaceEntry gives a restored database c.entry, if there is one.
+// replaceEntry gives a restored database c.entry.
 func (c archiveCatalog) replaceEntry(ctx context.Context, tx *txn.Tx, name string) error {
-	if c.entry == nil {
-		return nil
-	}
 	dir, err := catalog.LoadDirectory(ctx, tx, nil)
 	if err == nil {
 		restored := dir.Databases[name]
