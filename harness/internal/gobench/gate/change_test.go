@@ -158,7 +158,7 @@ func TestEachKindOfChangeIsFound(t *testing.T) {
 		}, nil, cli.StatusMiss, `regress +allocs/op +1 +2 `},
 		"path of a new test file": {map[string]string{
 			"shop.go":      library("shop", "-func Order(n int) { Fill(n) }\n+func Order(n int) { Fill(+n) }\n"),
-			"shop_test.go": strings.Replace(benchmarks("shop", "+Order _, file, _, _ := runtime.Caller(0); Order(len(file))\nOther Fill(1)"), "\n", "\n+import \"runtime\"\n", 1),
+			"shop_test.go": strings.Replace(benchmarks("shop", "+Order _, path, _, _ := runtime.Caller(0); Order(len(path))\nOther Fill(1)"), "\n", "\n+import \"runtime\"\n", 1),
 		}, nil, cli.StatusOK, `equivalent +allocs/op .* Order\n`},
 		"escape in a caller": {map[string]string{
 			"shop.go":      library("shop", "var last *[64]int\n\n-func reject(*[64]int) {}\n+func reject(p *[64]int) { last = p }\nfunc Order() { var a [64]int; if len(sink) == 1 { reject(&a) } }\n"),

@@ -189,13 +189,18 @@ func (s *Side) buildTest(ctx context.Context, c *cli.Console, pkg, file string, 
 	return linkerArguments(output), err
 }
 
+// trimsPaths reports whether the side is built with the go command's -trimpath. Another -gcflags would replace those of the user.
+func (s *Side) trimsPaths() bool {
+	return strings.Contains(s.env.GOFLAGS, "-trimpath") || strings.Contains(s.env.GOFLAGS, "-gcflags")
+}
+
 // pathFlags returns build flags that give both sides the same file paths. Otherwise a benchmark that logs
 // its position would allocate more on the side with the longer path.
 func (w *Workspace) pathFlags(s *Side) (flags []string) {
 	switch {
 	case s.Dir == "" || strings.Contains(s.env.GOFLAGS, "-trimpath"):
-	case strings.Contains(s.env.GOFLAGS, "-gcflags"):
-		flags = []string{"-trimpath"} // another -gcflags would replace those of the user
+	case s.trimsPaths():
+		flags = []string{"-trimpath"}
 	case s.topSide().Dir != w.Root:
 		rules := []string{s.topSide().Dir + "=>" + w.Root, s.repository + "=>" + w.repository}
 		// The flag replaces the go command's own rules for the files of an overlay. The first rule that matches counts.

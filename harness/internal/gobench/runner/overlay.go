@@ -88,8 +88,9 @@ func (s *Side) with(h *hooks, more ...overlay) (*Side, error) {
 		return c, nil
 	}
 	// The directory is a part of the compiler's flags, and so of the key of the build cache. A side has one build at a time.
+	// With the go command's -trimpath it is not, and in the tree the rule for a package's directory would hide those for its files.
 	dir := filepath.Join(s.BuildDir, "overlay")
-	if s.CheckedOut {
+	if s.CheckedOut && !s.trimsPaths() {
 		dir = filepath.Join(s.repository, ".phantom-overlay")
 	}
 	flag, err := writeOverlay(dir, files)
