@@ -24,8 +24,9 @@ const snapshotOption = "transaction_snapshot"
 // exportSnapshot computes pg_export_snapshot.
 func (s *Session) exportSnapshot(ctx context.Context) (v value.Value, err error) {
 	err = s.inBlockOrReadOnly(ctx, func(tx *txn.Tx) error {
+		err := tx.SettleSnapshot(ctx)
 		v = value.NewText(fmt.Sprintf("%016X", uint64(tx.At())))
-		return nil
+		return err
 	})
 	return v, err
 }

@@ -97,3 +97,32 @@ func (c *Client) ClusterTime() time.Time { return c.p.Clock().Wall() }
 
 // Time returns the read timestamp as a time of the node's wall clock, for display. See Client.ClusterTime.
 func (t *Tx) Time() time.Time { return t.at.Time().Add(-t.c.p.Monitor().Shift()) }
+
+// takeSnapshot moves the read timestamp to a reading of the clock, with the uncertainty interval that it needs.
+func (t *Tx) takeSnapshot(now hlc.Timestamp) {
+	t.at = max(t.at, now)
+	t.horizon = t.uncertaintyLimit(t.at)
+}
+
+// standingPoll is how often SettleSnapshot looks whether the node is in standing again.
+const standingPoll = 5 * time.Millisecond
+
+// SettleSnapshot makes At cover all commits that were acknowledged before the snapshot, so that plain reads do not move it. It does nothing
+// unless the node has lost touch with the others. It then waits until that is over, for at most Client.MaxUncertainty, and moves the
+// snapshot like AdvanceSnapshot. A Strict transaction keeps its uncertainty interval.
+func (t *Tx) SettleSnapshot(ctx context.Context) error {
+	for t.horizon != 0 && t.horizon != hlc.Max && t.level != Strict {
+		now, err := t.c.now(ctx)
+		if err != nil {
+			return err
+		}
+		if now >= t.horizon || t.c.p.Monitor().IsInStanding(now) {
+			t.horizon = 0
+			return t.AdvanceSnapshot(ctx)
+		}
+		if err := t.c.p.Monitor().AwaitClock(ctx, min(t.horizon.Add(time.Microsecond), t.c.p.Monitor().Wall().Add(standingPoll))); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -33,6 +33,7 @@ type Tx struct {
 	finishing       bool  // the coordinator is completing the commit and answers status requests
 	sentCommit      bool  // a request to commit may have reached a shard
 	unknown         bool  // the outcome of Commit is unknown
+	wasStale        bool  // the statement runs again after ErrStatementStale
 	isObserved      bool  // the Observer of forwarding wants the next request
 	hasReadRemotely bool  // see addSnapshot
 	followerReads   int32 // number of reads that this node's own replicas answered
@@ -90,7 +91,7 @@ func (t *Tx) readView() protocol.ReadView {
 
 // RefreshSnapshot moves the read timestamp to the present if the transaction has read and written nothing yet. So its
 // snapshot is that of its first statement, however long ago it began. It does nothing if the timestamp is fixed, if the
-// transaction reads from followers, or if the source of timestamps is not the node's clock.
+// transaction reads from followers, or if the source of timestamps is not the node's clock. Above ReadCommitted it calls SettleSnapshot.
 func (t *Tx) RefreshSnapshot(ctx context.Context) error {
 	used := t.reads.points.len()+len(t.reads.spans)+len(t.buffer.list)+len(t.locks.requested)+len(t.reads.held)+len(t.reads.heldSpans)+len(t.locks.guards)+len(t.reads.vouched.list) > 0
 	if used || t.ended != nil || t.fixedTimestamp || t.readsFollowers || !t.c.source.isNodeClock() {
@@ -101,13 +102,10 @@ func (t *Tx) RefreshSnapshot(ctx context.Context) error {
 		return err
 	}
 	t.takeSnapshot(now)
-	return nil
-}
-
-// takeSnapshot moves the read timestamp to a reading of the clock, with the uncertainty interval that it needs.
-func (t *Tx) takeSnapshot(now hlc.Timestamp) {
-	t.at = max(t.at, now)
-	t.horizon = t.uncertaintyLimit(t.at)
+	if t.PerStatement() {
+		return nil
+	}
+	return t.SettleSnapshot(ctx)
 }
 
 // AdvanceSnapshot moves the read timestamp to the present, so that the transaction sees the commits of those that held

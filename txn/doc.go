@@ -22,7 +22,8 @@
 //     Even a transaction without writes can be aborted for that.
 //
 // On every level a transaction sees the commits that have returned before it began, on any node. Below Strict that relies on
-// measurements of the nodes' clocks. A node that has lost touch with the others treats its transactions as strict ones.
+// measurements of the nodes' clocks. A node that has lost touch with the others treats its transactions as strict ones: see
+// [Tx.SettleSnapshot].
 //
 // # Outcomes
 //

@@ -58,6 +58,10 @@ func (t *Tx) NextSnapshot(ctx context.Context) error {
 	t.sampleReadSet()
 	t.reads.points, t.reads.spans = keySet{}, nil
 	clear(t.reads.absent)
+	if t.wasStale { // with an uncertainty interval, rows that change often could restart the statement for ever
+		t.wasStale = false
+		return t.SettleSnapshot(ctx)
+	}
 	return nil
 }
 
@@ -95,6 +99,7 @@ func (t *Tx) staleStatement(err error, at hlc.Timestamp) error {
 		return err
 	}
 	t.c.observe(at)
+	t.wasStale = true
 	return ErrStatementStale
 }
 

@@ -59,6 +59,13 @@ func TestCommitReachesSilentNode(t *testing.T) {
 			w.Network().SetLink(w.Node(1).ID(), w.Node(3).ID(), transport.Link{Delay: -slow / 4})
 			c.set(3, slow/8)
 		},
+		"clocks on both sides of a third": func(w *world, c *clocks) { // none is fenced, although two differ by more than the bound
+			for i := range time.Duration(4) {
+				c.set(1, (i+1)*skewBound*15/100)
+				c.set(3, -(i+1)*skewBound*15/100)
+				time.Sleep(time.Second)
+			}
+		},
 		"new lease": func(w *world, _ *clocks) { // its writes are ahead of all clocks
 			w.isolate(3)
 			w.parts[0].EndLeaseholders()
@@ -98,6 +105,25 @@ func TestCommitReachesReturningNode(t *testing.T) {
 		tx := w.beginAt(w.client(3, txn.ClientOptions{}), 0, false)
 		defer tx.Rollback(t.Context())
 		require.Equal(t, tx.At(), tx.Horizon(), "the node is not in standing again")
+	})
+}
+
+// A settled snapshot needs no uncertainty interval, also on a node that is out of touch. So it can be exported, and no read aborts it.
+func TestSettledSnapshotCoversCommits(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		c := clocks{deadAfter: time.Hour}
+		c.set(3, -skewBound/2)
+		w := c.boot(t, 3, 1)
+		w.leadWithOldLease(1, "00")
+		w.isolate(3)
+		time.Sleep(8 * time.Second)
+		ts := w.commitTimestamp(1, "00")
+		tx := w.beginAt(w.client(3, txn.ClientOptions{}), 0, false)
+		defer tx.Rollback(t.Context())
+		require.Less(t, tx.At(), ts)
+		require.NoError(t, tx.RefreshSnapshot(t.Context()))
+		require.Greater(t, tx.At(), ts)
+		require.Equal(t, tx.At(), tx.Horizon())
 	})
 }
 

@@ -52,8 +52,9 @@ func (s *Store) ReadCached(key string, buf []byte, at hlc.Timestamp) (v Version,
 }
 
 // LastCachedRead returns an upper bound of the timestamps at which ReadCached, or ScanCached for other transactions than except, has read a key.
-func (s *Store) LastCachedRead(key string, except id.Key) hlc.Timestamp {
-	return s.cache.LastRead(key, except)
+// isNew says that the key has no version, which makes the bound tighter.
+func (s *Store) LastCachedRead(key string, except id.Key, isNew bool) hlc.Timestamp {
+	return s.cache.LastRead(key, except, isNew)
 }
 
 // CacheWrites returns a number that rises before Intents, State or Applied show a batch that has changed versions.

@@ -38,6 +38,8 @@ type floor struct {
 	time  time.Time     // at asOf
 	width time.Duration // the clock is at most that much later
 	decay time.Duration // by how much the decay of its shift can still slow the clock
+
+	isServing bool // by the peer's report
 }
 
 // at returns the floor at a later monotonic time.
@@ -53,7 +55,7 @@ func (f floor) carriedTo(mono time.Duration) floor {
 		return f
 	}
 	drift := elapsed / floorDrift
-	return floor{mono, f.at(mono).Add(-drift), f.width + 2*drift, max(0, f.decay-elapsed/shiftDecay)}
+	return floor{mono, f.at(mono).Add(-drift), f.width + 2*drift, max(0, f.decay-elapsed/shiftDecay), f.isServing}
 }
 
 // with returns the better of the floor and a new reading. A reading that contradicts the floor replaces it.
@@ -106,11 +108,12 @@ type peerFloor struct {
 func (k *Monitor) sortedFloors() (list []peerFloor) {
 	mono, slowest := k.clock.mono(), k.hybrid.Wall().Add(-k.hybrid.Bound())
 	for _, p := range k.tracked {
-		switch f := p.floor; {
+		f := p.floor
+		switch beyondBound := slowest.Sub(f.at(mono).Add(f.width)); {
 		case f.time.IsZero():
-		case f.at(mono).Add(f.width).Before(slowest):
-			continue // its clock is beyond the bound, so it serves nothing
-		case f.at(mono).After(slowest):
+		case beyondBound > k.hybrid.Bound(), beyondBound > 0 && !f.isServing:
+			continue // it is fenced, or about to be: no majority is close to both clocks
+		case beyondBound > 0, f.at(mono).After(slowest):
 			list = append(list, peerFloor{f, p})
 			continue
 		}

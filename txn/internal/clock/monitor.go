@@ -132,7 +132,7 @@ func (k *Monitor) Run() {
 			k.gate.open(k.changes)
 		}
 		wait := compareInterval
-		if atomicptr.Load(&k.failure) != nil || !k.confirmed.Load() || atomicptr.Load(&k.suspicion) != nil || !k.IsInStanding(k.Wall()) {
+		if atomicptr.Load(&k.failure) != nil || !k.confirmed.Load() || atomicptr.Load(&k.suspicion) != nil || !k.IsInStanding(k.PeekClock()) {
 			wait = fencedCompareInterval
 		}
 		t := time.NewTimer(wait)
@@ -209,9 +209,11 @@ func (k *Monitor) compareClocks() (decided bool) {
 			atomicptr.Store(&k.verdict, &walls)
 			k.endComparison(peers, sampled)
 			wasFenced := k.IsFenced()
-			decided = k.fenceOrServe(times, walls)
-			if wasFenced && !k.IsFenced() { // peers ignore a clock that they have seen beyond the bound
+			if wasFenced { // peers ignore a clock that they have seen fenced
 				k.markAllUnaware()
+			}
+			decided = k.fenceOrServe(times, walls)
+			if wasFenced && !k.IsFenced() {
 				k.introduce()
 			}
 			k.readingsMu.Lock()

@@ -194,7 +194,7 @@ func (k *Monitor) measureOffsets(peers, slowest []uint64) {
 				return
 			}
 			k.roundTrips.record(peer, received-sent)
-			k.noteReading(peer, sent, floor{received, shown, received - sent, max(0, report.shift.size)})
+			k.noteReading(peer, sent, floor{received, shown, received - sent, max(0, report.shift.size), report.serving})
 			k.addReading(peer, t, report, seen)
 		})
 	}

@@ -37,6 +37,7 @@ func termFor(nodes int) time.Duration {
 
 // A standing is the result of the latest comparison for transactions. It is immutable.
 type standing struct {
+	from    hlc.Timestamp // an earlier reading of the clock may precede the last introduction
 	until   hlc.Timestamp // end of the node's term
 	isKnown bool          // until the next change of the clock
 	changes uint64        // count of the gate
@@ -71,19 +72,20 @@ type ownStanding struct {
 	condition condition     // the latest live one
 	termEnd   time.Duration // monotonic time
 	changes   uint64        // count of the gate when the peers were last marked as unaware
+	caughtUp  hlc.Timestamp // the clock after the last introduction
 	steppedAt time.Duration // monotonic time of the last change of the clock after the start, 0 if none
 }
 
 // IsInStanding reports whether all acknowledged commits are below a timestamp that the node's clock has just returned.
 func (k *Monitor) IsInStanding(now hlc.Timestamp) bool {
 	s := atomicptr.Load(&k.standing)
-	return s.isKnown && now <= s.until && s.changes == k.gate.count()
+	return s.isKnown && s.from <= now && now <= s.until && s.changes == k.gate.count()
 }
 
 // publishStanding makes the present knowledge count for transactions. The caller holds readingsMu.
 func (k *Monitor) publishStanding() {
 	now, mono := k.Wall(), k.clock.mono()
-	s := &standing{isKnown: !k.IsFenced(), changes: k.own.changes, floors: k.sortedFloors()}
+	s := &standing{from: k.own.caughtUp, isKnown: !k.IsFenced(), changes: k.own.changes, floors: k.sortedFloors()}
 	if k.own.termEnd > mono {
 		s.until = now.Add(k.own.termEnd - mono)
 	}
@@ -217,4 +219,5 @@ func (k *Monitor) introduceTo(peer consensus.NodeID) {
 	k.readingsMu.Lock()
 	defer k.readingsMu.Unlock()
 	k.tracked[peer].isUnaware = false // only this comparison removes peers
+	k.own.caughtUp = k.hybrid.Last()
 }

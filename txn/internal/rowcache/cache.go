@@ -23,7 +23,8 @@ type Cache struct {
 	memory    []byte
 	pageBytes int
 	isFull    atomic.Bool // it has no free page
-	keyReads  keySketch
+
+	rowReads, absentReads keySketch // of keys with a row, and of others
 
 	mu     sync.Mutex // after that of a tree
 	leaves []*leaf    // guarded by mu; by page, nil for a free one. Later pages were never used
@@ -35,13 +36,13 @@ type Cache struct {
 // New returns a cache that takes at most the given memory, which must be MinBytes or more.
 func New(bytes int64) (*Cache, error) {
 	pageBytes := min(bytes/minPages, maxPageBytes) &^ (slotBytes - 1)
-	keyReads := newKeySketch(bytes)
-	memory, err := allocate(int(max((bytes-keyReads.bytes())/(pageBytes+leafHeapBytes), minPages) * pageBytes))
+	rowReads, absentReads := newKeySketch(bytes), newKeySketch(bytes)
+	memory, err := allocate(int(max((bytes-rowReads.bytes()-absentReads.bytes())/(pageBytes+leafHeapBytes), minPages) * pageBytes))
 	if err != nil {
 		return nil, err
 	}
 	preferHugePages(memory)
-	return &Cache{memory: memory, pageBytes: int(pageBytes), keyReads: keyReads}, nil
+	return &Cache{memory: memory, pageBytes: int(pageBytes), rowReads: rowReads, absentReads: absentReads}, nil
 }
 
 // Close frees the memory. All trees are empty from then on. It must be called once.

@@ -18,14 +18,19 @@ type Read struct {
 }
 
 // LastRead returns an upper bound of the timestamps at which a key was read. It leaves out the scans of the transaction except. Its reads
-// of single keys count, which is harmless: a commit takes a later timestamp than its reads.
-func (t *Tree) LastRead(key string, except id.Key) hlc.Timestamp {
+// of single keys count, which is harmless: a commit takes a later timestamp than its reads. isNew says that the key has no version.
+func (t *Tree) LastRead(key string, except id.Key, isNew bool) hlc.Timestamp {
 	if t.cache == nil {
 		return 0
 	}
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	ts := max(t.cache.keyReads.max(key), t.evicted.lastRead(key, except))
+	ts := t.evicted.lastRead(key, except)
+	hash := xxhash.Sum64String(key)
+	ts = max(ts, t.cache.absentReads.max(hash))
+	if !isNew { // among the thousands of keys of a bulk load, some would collide with a row that was read
+		ts = max(ts, t.cache.rowReads.max(hash))
+	}
 	if l := t.index.find(key, true); l != nil {
 		l.mu.Lock()
 		ts = max(ts, l.scans.lastRead(key, except))
@@ -42,7 +47,7 @@ const (
 	// maxSketchCells keeps a sketch in the CPU's cache. At 100,000 reads per second, one key in 1,000 seems to have been read in the
 	// last 10 ms.
 	maxSketchCells = 1 << 16
-	// cacheBytesPerCell gives the sketch of a small cache 3 % of its memory.
+	// cacheBytesPerCell gives the two sketches of a small cache 6 % of its memory.
 	cacheBytesPerCell = 256
 )
 
@@ -52,8 +57,8 @@ func newKeySketch(cacheBytes int64) keySketch {
 
 func (s keySketch) bytes() int64 { return 8 * int64(len(s)) }
 
-func (s keySketch) cells(key string) (a, b *atomic.Uint64) {
-	hash, mask := xxhash.Sum64String(key), uint64(len(s)-1)
+func (s keySketch) cells(hash uint64) (a, b *atomic.Uint64) {
+	mask := uint64(len(s) - 1)
 	return &s[hash&mask], &s[(hash>>32)&mask]
 }
 
@@ -61,7 +66,7 @@ func (s keySketch) add(key string, at hlc.Timestamp) {
 	if at == 0 {
 		return
 	}
-	a, b := s.cells(key)
+	a, b := s.cells(xxhash.Sum64String(key))
 	raise(a, uint64(at))
 	raise(b, uint64(at))
 }
@@ -72,8 +77,8 @@ func raise(cell *atomic.Uint64, to uint64) {
 	}
 }
 
-func (s keySketch) max(key string) hlc.Timestamp {
-	a, b := s.cells(key)
+func (s keySketch) max(hash uint64) hlc.Timestamp {
+	a, b := s.cells(hash)
 	return hlc.Timestamp(min(a.Load(), b.Load()))
 }
 

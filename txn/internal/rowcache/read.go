@@ -24,7 +24,11 @@ func (t *Tree) Get(key string, buf []byte, at hlc.Timestamp) (kind Kind, version
 	}
 	if kind >= Absent {
 		l.markUsed()
-		t.cache.keyReads.add(key, at)
+	}
+	if kind == Present {
+		t.cache.rowReads.add(key, at)
+	} else if kind == Absent {
+		t.cache.absentReads.add(key, at)
 	}
 	return kind, version, value
 }

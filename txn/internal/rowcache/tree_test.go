@@ -122,7 +122,7 @@ func (m *model) step() {
 		w.Close()
 	case n < 250:
 		x := m.write(m.key())
-		require.GreaterOrEqual(m, m.tree.LastRead(x.key, id.Key{}), m.reads[x.key], "%q", x.key)
+		require.GreaterOrEqual(m, m.tree.LastRead(x.key, id.Key{}, false), m.reads[x.key], "%q", x.key)
 		w := m.tree.Write()
 		w.Update(x.key, x.kind, x.version, x.value)
 		w.Close()
@@ -205,8 +205,8 @@ func TestOwnScansDoNotCount(t *testing.T) {
 	tree.Scan(&Scan{Start: "j", End: "l", Rows: 1, Read: Read{At: 10, By: a}})
 	tree.Scan(&Scan{Start: "j", End: "l", Rows: 1, Read: Read{At: 20, By: b}})
 	for range 2 {
-		require.Equal(t, hlc.Timestamp(20), tree.LastRead("k", a))
-		require.Equal(t, hlc.Timestamp(10), tree.LastRead("k", b))
+		require.Equal(t, hlc.Timestamp(20), tree.LastRead("k", a, false))
+		require.Equal(t, hlc.Timestamp(10), tree.LastRead("k", b, false))
 		tree.Clear()
 	}
 }
@@ -236,12 +236,30 @@ func TestReadCountsOnlyForItsKeys(t *testing.T) {
 		c.read(tree)
 		for range 2 {
 			for _, key := range c.covers {
-				require.EqualValues(t, 20, tree.LastRead(key, id.Key{}), "%s: %q", name, key)
+				require.EqualValues(t, 20, tree.LastRead(key, id.Key{}, false), "%s: %q", name, key)
 			}
 			for _, key := range c.spares {
-				require.Less(t, tree.LastRead(key, id.Key{}), hlc.Timestamp(20), "%s: %q", name, key)
+				require.Less(t, tree.LastRead(key, id.Key{}, false), hlc.Timestamp(20), "%s: %q", name, key)
 			}
 			tree.Clear()
 		}
+	}
+}
+
+// However many rows are read, no key without a version seems to be.
+func TestReadsOfRowsSpareNewKeys(t *testing.T) {
+	var rows []string
+	for i := range 4000 {
+		rows = append(rows, fmt.Sprintf("k%04d", i))
+	}
+	tree := knownTree(t, rows...)
+	for _, key := range rows {
+		kind, _, _ := tree.Get(key, nil, 20)
+		require.Equal(t, Present, kind)
+	}
+	tree.Get("y", nil, 10)
+	require.EqualValues(t, 10, tree.LastRead("y", id.Key{}, true))
+	for _, key := range rows {
+		require.Zero(t, tree.LastRead(key+"/new", id.Key{}, true))
 	}
 }

@@ -78,7 +78,8 @@ func (s *Leaseholder) fill(ctx context.Context, f *protocol.FillRequest, block *
 	}
 	defer func() {
 		if lowest := pushedTo(err); lowest != 0 {
-			h.keepLatches(&pushedRequest{reads: latchedReads(f.Spans, nil), lowest: lowest})
+			writes := meta.Span{Start: keys[0], End: keys[len(keys)-1] + "\x00"}
+			h.keepLatches(&pushedRequest{writes: writes, bytes: len(f.Block), reads: latchedReads(f.Spans, nil), lowest: lowest})
 		}
 		h.release()
 	}()
@@ -138,7 +139,7 @@ func (s *Leaseholder) latestRead(f *protocol.FillRequest, keys []string) hlc.Tim
 	}
 	top = 0 // a later timestamp costs another round, in which other keys may be read
 	for _, key := range keys {
-		top = max(top, s.lastReadOf(key, f.Txn.Key))
+		top = max(top, s.reads.Max(key, f.Txn.Key), s.store.LastCachedRead(key, f.Txn.Key, true))
 	}
 	return top
 }

@@ -27,7 +27,8 @@ const (
 // An evaluation is the state of a transaction and of keys in this shard, read under latches.
 type evaluation struct {
 	commit.Local
-	latest []mvcc.Version // latest versions of the keys
+	latest     []mvcc.Version // latest versions of the keys
+	areKeysNew bool           // none has a version
 }
 
 // evaluate reads the state of a transaction and of keys. The caller has latches on the keys, and on
@@ -200,7 +201,7 @@ func (s *Leaseholder) lowestTimestamp(w *protocol.WriteRequest, l *evaluation) h
 		wr := &w.Writes[i]
 		at = max(at, reads.Max(wr.Key).Next())
 		if s.reads.Top() >= at { // it covers the cursors
-			at = max(at, s.store.LastCachedRead(wr.Key, w.Txn.Key).Next())
+			at = max(at, s.store.LastCachedRead(wr.Key, w.Txn.Key, l.areKeysNew).Next())
 		}
 		if wr.Kind != mvcc.Add {
 			at = max(at, l.latest[i].TS.Next())

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"sync"
@@ -25,10 +24,15 @@ type pushedRequest struct {
 	guard  latch.Guard
 	locked []string      // see requestLocks.keys
 	inGaps bool          // the latches are on gaps, in which no key has a version
+	writes meta.Span     // covers its keys
+	bytes  int           // of its writes
 	reads  []meta.Span   // that the latches cover, besides the writes
 	lowest hlc.Timestamp // above all reads of the keys
 	expiry *time.Timer
 }
+
+// resendTimePerByte lets a client send its request again at 4 MB/s.
+const resendTimePerByte = 250 * time.Nanosecond
 
 // pushedRequests has those of a leaseholder, by transaction. Its zero value is empty.
 type pushedRequests struct {
@@ -65,7 +69,7 @@ func (h *requestLocks) keepLatches(kept *pushedRequest) {
 	r.count.Add(1)
 	// The refusal, the client's validation and its next request take about three round trips. It may also have failed, or wait for
 	// another pushed request that waits for this one.
-	kept.expiry = time.AfterFunc(2*s.p.monitor.Timeout(txn.Node), func() { r.release(txn) })
+	kept.expiry = time.AfterFunc(2*s.p.monitor.Timeout(txn.Node)+time.Duration(kept.bytes)*resendTimePerByte, func() { r.release(txn) })
 }
 
 // take removes the pushed request of a transaction, and returns it with its latches. It returns nil if there is none.
@@ -91,16 +95,20 @@ func (r *pushedRequests) release(txn id.Key) {
 	}
 }
 
-// acquireForRefresh acquires the latches with which a transaction validates reads. These can overlap the writes of its own pushed request,
-// if it has too many to validate them with the commit. That request then gives way.
-func (s *Leaseholder) acquireForRefresh(ctx context.Context, txn id.Key, want []latch.Want) (latch.Guard, error) {
-	if s.pushed.count.Load() > 0 {
-		if guard, err := s.latches.Acquire(noWait, want); err == nil {
-			return guard, nil
-		}
-		s.pushed.release(txn)
+// releaseIfInWay releases the latches of a transaction's pushed request if they may block its own validation of reads. A commit validates
+// reads of its shard apart if they are too many.
+func (r *pushedRequests) releaseIfInWay(c *protocol.RefreshRequest) {
+	if r.count.Load() == 0 {
+		return
 	}
-	return s.latches.Acquire(ctx, want)
+	r.mu.Lock()
+	p := r.byTxn[c.Txn]
+	r.mu.Unlock()
+	if p != nil && slices.ContainsFunc(latchedReads(c.Spans, c.Guards), func(sp meta.Span) bool {
+		return sp.Start < p.writes.End && (sp.End == "" || p.writes.Start < sp.End)
+	}) {
+		r.release(c.Txn)
+	}
 }
 
 // resume returns the pushed request of a transaction for its next try, if the latches cover the reads of that. The writes are the same.

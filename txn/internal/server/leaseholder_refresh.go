@@ -31,8 +31,9 @@ func (s *Leaseholder) Refresh(ctx context.Context, c *protocol.RefreshRequest) e
 	if err := s.PrepareRead(ctx, c.At); err != nil {
 		return err
 	}
+	s.pushed.releaseIfInWay(c)
 	var few [fewLatches]latch.Want
-	guard, err := s.acquireForRefresh(ctx, c.Txn, wantGuards(wantReads(few[:0], c.Spans), c.Guards))
+	guard, err := s.latches.Acquire(ctx, wantGuards(wantReads(few[:0], c.Spans), c.Guards))
 	if err != nil {
 		return err
 	}

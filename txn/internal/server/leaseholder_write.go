@@ -263,7 +263,8 @@ func (s *Leaseholder) Commit(ctx context.Context, w *protocol.WriteRequest) (ts 
 	}
 	defer func() {
 		if lowest := pushedTo(err); lowest != 0 {
-			h.keepLatches(&pushedRequest{inGaps: keys == nil, reads: latchedReads(spans, w.Guards), lowest: lowest})
+			writes := meta.Span{Start: w.Writes[0].Key, End: w.Writes[len(w.Writes)-1].Key + "\x00"}
+			h.keepLatches(&pushedRequest{inGaps: keys == nil, writes: writes, bytes: protocol.SizeOfAll(w.Writes), reads: latchedReads(spans, w.Guards), lowest: lowest})
 		}
 		h.releaseAfterCommit(err)
 	}()
@@ -277,6 +278,7 @@ func (s *Leaseholder) Commit(ctx context.Context, w *protocol.WriteRequest) (ts 
 		if keys == nil {
 			l.latest = make([]mvcc.Version, len(w.Writes))
 			l.Keys = make([]commit.Key, len(w.Writes))
+			l.areKeysNew = true
 		}
 		if ts, err := l.previousResult(w); ts != 0 || err != nil {
 			return ts, err

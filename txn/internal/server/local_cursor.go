@@ -137,5 +137,5 @@ func (s *Leaseholder) hasIntentsIn(start, end string) (some bool) {
 
 // lastReadOf returns an upper bound of the timestamps at which other transactions than except have read a key. It may be a read of except.
 func (s *Leaseholder) lastReadOf(key string, except id.Key) hlc.Timestamp {
-	return max(s.reads.Max(key, except), s.store.LastCachedRead(key, except))
+	return max(s.reads.Max(key, except), s.store.LastCachedRead(key, except, false))
 }

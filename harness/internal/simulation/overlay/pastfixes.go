@@ -57,7 +57,7 @@ var pastFixes = []pastFix{
 		},
 	}},
 	{"clock-set-back-misses-commit", map[string][]edit{
-		"txn/internal/clock/clusterclock.go": {{"clusterClock.rebase", instead, "case old.isSetback(step):", "case old.isSetback(step) && !UNDONE:"}},
+		"txn/internal/clock/clusterclock.go": {returnIfUndone("clockBase.isSetback", "false")},
 	}},
 	{"lost-reply-runs-again", map[string][]edit{
 		"txn/internal/server/receipt.go": {returnIfUndone("Leaseholder.storedReceipt", "nil, nil")},

@@ -51,14 +51,15 @@ func SessionOf(ctx context.Context) uint64 {
 	return id
 }
 
-// Now returns a timestamp above all that this node has committed or seen.
+// Now returns a timestamp above all acknowledged commits, and above all that this node has seen.
 func (r *Runner) Now(ctx context.Context) (hlc.Timestamp, error) {
 	tx, err := r.Client.Begin(ctx, txn.TxOptions{ReadOnly: true})
 	if err != nil {
 		return 0, err
 	}
 	defer tx.Rollback(ctx)
-	return tx.At(), nil
+	err = tx.SettleSnapshot(ctx)
+	return tx.At(), err
 }
 
 // DryRun runs a transaction and rolls it back, to find its error. It returns nil if the transaction is aborted.

@@ -76,6 +76,9 @@ func (ch *Change) backfillOnce(ctx context.Context, namespace string, x catalog.
 		return err
 	}
 	defer latest.Rollback(ctx)
+	if err := latest.SettleSnapshot(ctx); err != nil {
+		return err
+	}
 	if b.reader, err = ch.Runner.Client.Begin(ctx, txn.TxOptions{At: latest.At()}); err != nil { // reads everything at this timestamp
 		return err
 	}
