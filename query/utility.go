@@ -69,7 +69,8 @@ func utilityOf(n *pgquery.Node) (_ utility, readsTables bool) {
 func (st *statement) beginUtility(ctx context.Context) (utility, error) {
 	s := st.session
 	if r := parse.CrossDatabaseReference(st.scan.Text(), st.node, s.databaseName()); r != nil {
-		return nil, ddl.ErrOtherDatabase(r.Catalogname, r.Schemaname, r.Relname).At(parse.Position(st.sql, int(r.Location)))
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cross-database references are not implemented: %q", r.Catalogname+"."+r.Schemaname+"."+r.Relname).
+			At(parse.Position(st.sql, int(r.Location)))
 	}
 	if err := st.shieldQueries(ctx, st.node); err != nil {
 		return nil, err

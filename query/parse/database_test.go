@@ -17,6 +17,21 @@ func TestOtherDatabase(t *testing.T) {
 		`select * from other."a b".t`:                             "other",
 		"update other.public.t set a = 1":                         "other",
 		"truncate shop.public.t, other.public.t":                  "other",
+		"drop trigger x on public.t":                              "",
+		"drop trigger x on other.public.t":                        "other",
+		"comment on column public.t.a is 'x'":                     "",
+		"comment on column other.public.t.a is 'x'":               "other",
+		"create sequence s owned by public.t.a":                   "",
+		"create sequence s owned by other.public.t.a":             "other",
+		"create function f(public.t.a%type) return public.t.a":    "",
+		"drop table shop.public.t, other.public.t":                "other",
+		"drop function other.public.f()":                          "other",
+		"drop type other.public.e":                                "other",
+		"alter type other.public.e add value 'a'":                 "other",
+		"alter type other.public.e rename to f":                   "other",
+		"create domain other.public.d int":                        "other",
+		"select other.public.f()":                                 "other",
+		"select 1 operator(other.public.+) 1":                     "other",
 	} {
 		var s Scanner
 		require.NoError(t, s.Scan(sql))

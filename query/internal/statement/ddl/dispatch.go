@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -120,11 +119,6 @@ func (ch *Change) catalogChange(ctx context.Context) func(tx *txn.Tx, schema *ca
 	return func(*txn.Tx, *catalog.Schema) error {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not supported", Command(ch.node))
 	}
-}
-
-// ErrOtherDatabase refuses a name that is qualified with a database other than the session's.
-func ErrOtherDatabase(names ...string) *sqlstate.Error {
-	return sqlstate.New(sqlstate.FeatureNotSupported, "cross-database references are not implemented: %q", strings.Join(names, "."))
 }
 
 // sortedTables returns the tables and views of a schema in the order of their IDs.

@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/schema/inheritance"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/txn"
@@ -132,16 +133,8 @@ func errOtherKind(t *catalog.Table, name string, kind *droppable) error {
 
 // droppedName returns the qualified name of an object to drop. It is empty if the schema does not exist and need not.
 func (ch *Change) droppedName(schema *catalog.Schema, items []*pgquery.Node, missingOK bool) (qualified string, err error) {
-	part := func(fromEnd int) string {
-		if len(items) < fromEnd {
-			return ""
-		}
-		return items[len(items)-fromEnd].GetString_().GetSval()
-	}
-	name, space := part(1), part(2)
+	space, name := parse.QualifiedName(items)
 	switch {
-	case len(items) > 2 && part(3) != ch.Host.DatabaseName():
-		return "", ErrOtherDatabase(part(3), space, name)
 	case system.Lookup(schema, space, name) != nil:
 		return "", sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", name)
 	case space == "" || system.Exists(schema, space) || space == catalog.OwnTemporary && schema.TemporaryNamespace() != "":
