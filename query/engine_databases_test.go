@@ -98,6 +98,7 @@ func TestCreateAndDropDatabase(t *testing.T) {
 		s := enter(t, w.Engines[0], "postgres")
 		require.Empty(t, s.notices)
 		play(t, s.Session, []step{
+			{"create database shop owner nix", []string{"!42704"}},
 			{"create database shop owner ann encoding 'utf8' template template0", nil}, {"create database shop", []string{"!42P04"}},
 			{"create database " + strings.Repeat("n", 70), nil}, {"create database x template nix", []string{"!3D000"}},
 			{"create database x encoding 'latin1'", []string{"!0A000"}}, {"create database x tablespace nix", []string{"!42704"}},
@@ -236,7 +237,7 @@ func TestAlterDatabase(t *testing.T) {
 		play(t, s.Session, []step{
 			{"create database shop", nil}, {"alter database shop set statement_timeout = '7s'", nil}, {"alter database shop set default_transaction_read_only to on", nil},
 			{"alter database shop set nix = 1", []string{"!42704"}}, {"alter database nix set statement_timeout = 1", []string{"!3D000"}},
-			{"alter database shop owner to bob", nil},
+			{"create role bob", nil}, {"alter database shop owner to bob", nil},
 			{"alter database postgres rename to other", []string{"!0A000"}}, {"alter database shop rename to postgres", []string{"!42P04"}},
 		})
 		in := enter(t, w.Engines[1], "shop")

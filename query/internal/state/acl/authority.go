@@ -106,15 +106,11 @@ func (a *Authority) FindRole(name string) (*catalog.Role, error) {
 	return nil, err.SuggestName(name, a.Roles.Names())
 }
 
-// NewOwner resolves the role of OWNER TO, and checks that the current role is a member of it. In a cluster without
-// roles any name resolves to the first role, since a dump may name owners.
+// NewOwner resolves the role of OWNER TO, and checks that the current role is a member of it.
 func (a *Authority) NewOwner(r *pgquery.RoleSpec) (_ uint32, err error) {
 	role := a.Role
 	switch r.Roletype {
 	case pgquery.RoleSpecType_ROLESPEC_CSTRING:
-		if a.source.Roles.Version == 0 {
-			return catalog.FirstRole, nil
-		}
 		role, err = a.FindRole(r.Rolename)
 	case pgquery.RoleSpecType_ROLESPEC_SESSION_USER:
 		role = a.User
