@@ -111,6 +111,9 @@ func appendTypedJSON(b []byte, v value.Value, t value.Type, separator string, zo
 			return jsonb.AppendQuoted(b, v.String())
 		}
 	}
+	if v.Kind().Subtype() == value.TimestampTZ {
+		return jsonb.AppendQuoted(b, string(v.AppendIn(nil, zone)))
+	}
 	return appendJSON(b, v)
 }
 

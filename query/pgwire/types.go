@@ -156,6 +156,11 @@ func appendText(b []byte, v value.Value, style textStyle) []byte {
 	if f := v.Float(); style.digits > 0 && v.Kind().Layout() == value.LayoutFloats && !math.IsNaN(f) && !math.IsInf(f, 0) {
 		return strconv.AppendFloat(b, f, 'g', v.Kind().Digits(style.digits), 64)
 	}
+	if style.digits > 0 && v.Kind() == value.Point {
+		x, y := v.Point()
+		b = appendText(append(b, '('), value.NewFloat(x), style)
+		return append(appendText(append(b, ','), value.NewFloat(y), style), ')')
+	}
 	if v.Kind() == value.Interval && style.Intervals != "" {
 		return append(b, v.Period().Format(style.Intervals)...)
 	}

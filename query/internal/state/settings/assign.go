@@ -41,17 +41,17 @@ func AssignedText(name string, args []*pgquery.Node) string {
 }
 
 // Check checks a new value of a setting, and returns it in the form that SHOW prints. If explicit is false, as for RESET, it only
-// checks that the name is known. An unknown name with a dot accepts any value.
+// checks that the setting can be changed. An unknown name with a dot accepts any value.
 func Check(name, text string, explicit bool) (string, error) {
 	k, ok := byName[name]
 	custom := !ok && strings.Contains(name, ".") // a name with a dot is the client's own setting
 	switch {
 	case !ok && !custom:
 		return "", errUnrecognizedSetting(name)
+	case ok && k.check == nil:
+		return "", sqlstate.New(sqlstate.CannotChangeNow, "parameter %q cannot be changed", name)
 	case custom || !explicit:
 		return text, nil
-	case k.check == nil:
-		return "", sqlstate.New(sqlstate.CannotChangeNow, "parameter %q cannot be changed", name)
 	}
 	shown, ok := k.check(text)
 	if !ok {
@@ -69,7 +69,7 @@ func Check(name, text string, explicit bool) (string, error) {
 // ValueText returns one value of SET as a string.
 func ValueText(n *pgquery.Node) string {
 	if cast := n.GetTypeCast(); cast != nil {
-		return zoneOfInterval(cast.Arg.GetAConst().GetSval().GetSval())
+		return zoneOfInterval(cast)
 	}
 	c := n.GetAConst()
 	switch v := c.GetVal().(type) {

@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
+	"github.com/phantomdb/phantomdb/query/internal/types/jsonb"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -59,13 +60,17 @@ var floatsAsTexts, realsAsTexts = floatFormatters(value.Float8), floatFormatters
 func floatFormatters(k value.Kind) (formatters [16]*function.Scalar) {
 	for digits := range formatters {
 		formatters[digits] = function.Local(function.Scalar{Name: "text of float", Args: []value.Kind{k}, Result: value.Text}, func(args []value.Value) (value.Value, error) {
-			if f := args[0].Float(); !math.IsNaN(f) && !math.IsInf(f, 0) {
-				return value.NewText(strconv.FormatFloat(f, 'g', digits, 64)), nil
-			}
-			return value.NewText(args[0].String()), nil
+			return value.NewText(floatText(args[0], digits)), nil
 		})
 	}
 	return formatters
+}
+
+func floatText(v value.Value, digits int) string {
+	if f := v.Float(); !math.IsNaN(f) && !math.IsInf(f, 0) {
+		return strconv.FormatFloat(f, 'g', digits, 64)
+	}
+	return v.String()
 }
 
 // intervalsAsTexts are functions that format intervals, by interval style. They too only run on this node.
@@ -91,6 +96,11 @@ func (t TextStyle) formatter(typ value.Type) *function.Scalar {
 		return floatsAsTexts[t.digits]
 	case typ.Kind == value.Float4 && t.digits > 0:
 		return realsAsTexts[typ.Kind.Digits(t.digits)]
+	case typ.Kind == value.Point && t.digits > 0:
+		return function.Local(function.Scalar{Name: "text of point", Args: []value.Kind{value.Point}, Result: value.Text}, func(args []value.Value) (value.Value, error) {
+			x, y := args[0].Point()
+			return value.NewText("(" + floatText(value.NewFloat(x), t.digits) + "," + floatText(value.NewFloat(y), t.digits) + ")"), nil
+		})
 	case typ.Kind.Day() && t.dates != value.ISODates:
 		locale := t.Locale()
 		return function.Local(function.Scalar{Name: "text of date", Args: []value.Kind{typ.Kind}, Result: value.Text}, func(args []value.Value) (value.Value, error) {
@@ -191,18 +201,65 @@ func (t TextStyle) applyFormatters(r plan.Rel) plan.Rel {
 	return plan.Map(r, within)
 }
 
-// operandFormatter returns the function that converts the i-th operand of e to text or text[], and that type. The function is
+// operandFormatter returns the function that converts the i-th operand of e to text, text[] or JSON, and that type. The function is
 // nil unless e makes such a conversion and the style affects it.
 func (t TextStyle) operandFormatter(e *plan.Expr, i int) (*function.Scalar, value.Type) {
 	typ, text, cast := e.Args[i].Type, value.Type{Kind: value.Text}, e.Op == plan.Cast || e.Op == plan.Assign
 	switch {
 	case typ.Kind == value.Array && (cast && e.Type.Element == value.Text || e.Op == plan.Call && e.Func.Name == "array_to_string"):
 		return t.elementsFormatter(typ), value.ArrayOf(text)
+	case e.Op == plan.Call && function.TakesPairs(e.Func.Name) && i%2 == 0 && !typ.Kind.Day() && typ.Kind != value.Array && !typ.OfRecords(): // a key
+		return t.formatter(typ), text
 	case e.Op == plan.Call && e.Func.Name == function.KeyAsText && typ.Kind.Day(): // JSON has ISO 8601 in all styles
 	case cast && e.Kind() == value.Text, e.Op == plan.Call && e.Func.Result == value.Text && e.Func.OID == 0 && e.Func.Kind(i) == value.Null:
 		return t.formatter(typ), text
+	case e.Op == plan.Call && (e.Func.Result == value.JSON || e.Func.Result == value.JSONB) && e.Func.OID == 0 && e.Func.Kind(i) == value.Null:
+		return t.jsonFormatter(typ)
 	}
 	return nil, text
+}
+
+// jsonFormatter is operandFormatter for a value that becomes JSON. The function replaces the parts that JSON has in their text form.
+// Dates and timestamps are not among them: JSON has ISO 8601 in all styles.
+func (t TextStyle) jsonFormatter(typ value.Type) (*function.Scalar, value.Type) {
+	var convert func(v value.Value) value.Value
+	convertAll := func(parts []value.Value) []value.Value {
+		for i, v := range parts {
+			parts[i] = convert(v)
+		}
+		return parts
+	}
+	convert = func(v value.Value) value.Value {
+		switch k := v.Kind(); {
+		case k == value.Record:
+			return value.NewRecord(convertAll(v.Fields()))
+		case k == value.Array:
+			return value.NewArray(convertAll(v.Elements()), v.Dimensions()...)
+		case k.Day():
+			return v
+		}
+		f := t.formatter(value.Type{Kind: v.Kind()})
+		if f == nil {
+			return v
+		}
+		text, _ := f.Call([]value.Value{v}) // never fails
+		if v.Kind().Layout() == value.LayoutFloats && v.Finite() {
+			return value.NewJSON(text.Text())
+		}
+		return value.NewJSON(string(jsonb.AppendQuoted(nil, text.Text())))
+	}
+	result := value.Type{Kind: value.JSON}
+	switch {
+	case typ.Kind.Day(), typ.Element.Day(), t.formatter(typ) == nil:
+		return nil, result
+	case typ.OfRecords():
+		result = typ
+	case typ.Kind == value.Array:
+		result = value.ArrayOf(result)
+	}
+	return function.Local(function.Scalar{Name: "json in style", Args: []value.Kind{typ.Kind}, Result: result.Kind}, func(args []value.Value) (value.Value, error) {
+		return convert(args[0]), nil
+	}), result
 }
 
 // elementsFormatter is formatter for the conversion of an array to text[].

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
 	"github.com/phantomdb/phantomdb/query/internal/types/timezone"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -43,14 +45,21 @@ func offsetZone(seconds int) string {
 	if seconds%3600 != 0 {
 		offset += fmt.Sprintf(":%02d", seconds/60%60)
 	}
+	if seconds%60 != 0 {
+		offset += fmt.Sprintf(":%02d", seconds%60)
+	}
 	return "<" + sign + offset + ">" + back + offset
 }
 
 // zoneOfInterval returns the time zone of SET TIME ZONE INTERVAL '+02:00' HOUR TO MINUTE.
-func zoneOfInterval(text string) string {
-	p, err := value.ParseInterval(strings.TrimSpace(text), value.IntervalFields{Last: "minute"})
-	if err != nil {
-		return text // not a valid zone, so the check rejects it
+func zoneOfInterval(cast *pgquery.TypeCast) string {
+	text, t := cast.Arg.GetAConst().GetSval().GetSval(), value.Type{Kind: value.Interval}
+	if modifiers := cast.TypeName.Typmods; len(modifiers) > 0 {
+		t.Scale = modifiers[0].GetAConst().GetIval().GetIval()
+	}
+	p, err := value.ParseInterval(strings.TrimSpace(text), t.IntervalFields())
+	if err != nil || p != (value.Period{Micros: p.Micros}) {
+		return "INTERVAL '" + text + "'" // not a valid zone, so the check rejects it
 	}
 	return offsetZone(int(p.Micros / 1_000_000))
 }
