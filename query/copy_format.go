@@ -7,6 +7,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/internal/state/settings"
 	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -70,7 +71,14 @@ func (f *CopyFormat) readOptions(list []*pgquery.Node) (syntax.Options, error) {
 			return nil, sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options")
 		}
 		o[d.Defname] = syntax.OptionText(d)
-		if strings.HasPrefix(d.Defname, "force_") {
+		namesColumns := d.Arg.GetList() != nil || d.Arg.GetAStar() != nil
+		switch {
+		case d.Arg == nil && d.Defname != "header" && d.Defname != "freeze":
+			return nil, sqlstate.New(sqlstate.SyntaxError, "%s requires a parameter", d.Defname)
+		case namesColumns != strings.HasPrefix(d.Defname, "force_"):
+			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "invalid argument to option %q", d.Defname).
+				With("", "The options FORCE_QUOTE, FORCE_NULL and FORCE_NOT_NULL take a list of columns in parentheses, and the others one value.")
+		case namesColumns:
 			names := []string{"*"}
 			for i, n := range d.Arg.GetList().GetItems() {
 				names = append(names[:i], n.GetString_().GetSval())
@@ -103,17 +111,19 @@ func (f *CopyFormat) setCharacter(o syntax.Options, name string, target *byte) e
 
 // check returns an error if the options conflict or are not supported.
 func (f *CopyFormat) check(o syntax.Options, isFrom bool) error {
-	encoding := strings.ToLower(strings.ReplaceAll(o["encoding"], "-", ""))
+	_, hasNull := o["null"]
 	forceNulls := f.lists["force_null"] != nil || f.lists["force_not_null"] != nil
 	switch {
-	case encoding != "" && encoding != "utf8":
+	case f.Binary && hasNull:
+		return sqlstate.New(sqlstate.SyntaxError, "cannot specify NULL in BINARY mode")
+	case o["encoding"] != "" && !settings.IsUTF8(o["encoding"]):
 		return sqlstate.New(sqlstate.FeatureNotSupported, "COPY in encoding %q is not supported", o["encoding"]).
 			With("", "Convert the file to UTF-8, for example with iconv.")
 	case f.CSV && f.Quote == f.Delimiter:
 		return sqlstate.New(sqlstate.InvalidParameterValue, "COPY delimiter and quote must be different")
 	case strings.ContainsAny(f.Null, "\r\n"+string(rune(f.Delimiter))) && !f.Binary:
 		return sqlstate.New(sqlstate.InvalidParameterValue, "COPY null representation cannot use newline, carriage return or the delimiter")
-	case f.frozen && !isFrom, f.lists != nil && !f.CSV, f.lists["force_quote"] != nil && isFrom, forceNulls && !isFrom:
+	case f.frozen && !isFrom, f.Binary && f.Header, f.lists != nil && !f.CSV, f.lists["force_quote"] != nil && isFrom, forceNulls && !isFrom:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "COPY with these options is not supported in this direction or format")
 	}
 	for name := range o {

@@ -27,10 +27,14 @@ func (st *statement) analyze(ctx context.Context) (*Result, error) {
 	var tables []*catalog.Table
 	analyzes := !s.IsVacuumcmd
 	for _, n := range s.Options {
-		if d := n.GetDefElem(); d.Defname == "analyze" {
+		switch d := n.GetDefElem(); d.Defname {
+		case "analyze":
 			if err := (syntax.Options{d.Defname: syntax.OptionText(d)}).SetBool(d.Defname, &analyzes); err != nil {
 				return nil, err
 			}
+		case "verbose", "skip_locked", "full", "freeze", "disable_page_skipping", "index_cleanup", "process_toast", "truncate", "parallel":
+		default:
+			return nil, sqlstate.New(sqlstate.SyntaxError, "unrecognized %s option %q", command, d.Defname)
 		}
 	}
 	err := st.session.engine.runner.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {

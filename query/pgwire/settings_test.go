@@ -135,3 +135,31 @@ func TestStartupSettingsAreAppliedOrRefused(t *testing.T) {
 		require.Equal(t, c.want, s.answer(t, "user=root dbname=shop "+c.parameters, "show "+c.setting), c.parameters)
 	}
 }
+
+func TestCopyOptionsAreAppliedOrRefused(t *testing.T) {
+	t.Parallel()
+	c := serve(t, boot(t), pgwire.Options{}).connectRaw(t)
+	for options, want := range map[string]string{
+		"null 0":                     "0\t1\n, COPY 1",
+		"null 1.5, encoding unicode": "1.5\t1\n, COPY 1",
+		"format csv, delimiter 5":    "51\n, COPY 1",
+		"format csv, force_quote *":  ",\"1\"\n, COPY 1",
+		"null":                       "42601",
+		"header 2":                   "42601",
+		"format csv, force_quote a":  "22023",
+		"null (a)":                   "22023",
+		"format binary, null 'x'":    "42601",
+		"format binary, header":      "0A000",
+		"encoding latin1":            "0A000",
+		"default 'x'":                "0A000",
+		"format csv, force_null (a)": "0A000",
+	} {
+		require.Equal(t, want+", I", c.exchange(simple("copy (select null a, 1 b) to stdout ("+options+")")), options)
+	}
+}
+
+func TestPointFollowsFloatDigits(t *testing.T) {
+	t.Parallel()
+	s := serve(t, boot(t), pgwire.Options{})
+	require.Equal(t, "(0.33,1)", s.answer(t, "user=root extra_float_digits=-13", "select point(1 / 3.0, 1)"))
+}

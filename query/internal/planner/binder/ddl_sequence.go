@@ -166,6 +166,9 @@ func (options sequenceOptionSet) applyStart(c *SequenceChange, isNew bool) error
 	if err := options.readNumber("start", &c.Start); err != nil || options["restart"] == nil {
 		return err
 	}
+	if isNew && options["restart"].Arg != nil {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "RESTART WITH is not supported for a new sequence").With("", "Write START WITH.")
+	}
 	next := c.Start
 	c.Restart = &next
 	return options.readNumber("restart", &next)

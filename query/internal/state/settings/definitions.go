@@ -79,6 +79,7 @@ var inOrder = func() []definition {
 		{"join_strategy", plan.Cheapest.String(), "How joins move rows between shards.", planning, rule{check: checkJoinStrategy, kind: "string"}},
 		{"lc_collate", "C", "The collation locale. Strings are sorted in byte order.", preset, rule{kind: "string"}},
 		{"lc_ctype", system.CharacterLocale, "The character classification locale. All letters of Unicode have a case.", preset, rule{kind: "string"}},
+		{"lc_messages", "C", "The language of messages, which is always English.", format, messageLocaleRule},
 		{"lc_monetary", "C", "The locale of monetary amounts.", format, localeRule},
 		{"lc_numeric", "C", "The locale of numbers in to_char and to_number.", format, localeRule},
 		{"lc_time", "C", "The locale of the names of days and months.", format, localeRule},

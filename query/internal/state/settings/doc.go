@@ -1,7 +1,8 @@
 // Package settings implements the configuration parameters of a session: SET, RESET, SHOW and pg_settings.
 //
 // definitions.go lists the parameters with their defaults and checks. unused.txt lists those of PostgreSQL that clients may set
-// and that have no effect here. A name with a dot is a client's own parameter, and accepts any value.
+// and that have no effect here. A value that would change results is applied or refused: TestNothingIsIgnored in package query lists each.
+// A name with a dot is a client's own parameter, and accepts any value.
 //
 // privilege.go says which parameters need a superuser. The role is checked wherever a value enters, and never where it is used, because that
 // may be in another role's function.

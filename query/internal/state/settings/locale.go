@@ -43,3 +43,10 @@ var localeRule = rule{kind: "string", check: anyString.check, limit: func(text s
 	}
 	return "Numbers, amounts and dates are formatted in the locale C. Leave it out, or write 'C'."
 }}
+
+var messageLocaleRule = rule{kind: "string", check: anyString.check, limit: func(text string) string {
+	if IsNeutralLocale(text) || strings.HasPrefix(canonicalSpelling(text), "en") {
+		return ""
+	}
+	return "Messages are in English. Leave it out, or write 'C'."
+}}

@@ -1,9 +1,11 @@
 package syntax
 
 import (
+	"strconv"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/query/internal/state/settings"
+	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -25,13 +27,18 @@ func (o Options) SetBool(name string, target *bool) error {
 	return nil
 }
 
-// OptionText returns the value of an option as a string, empty if it has none. An integer counts as a Boolean.
+// OptionText returns the value of an option as a string, empty if it has none.
 func OptionText(d *pgquery.DefElem) string {
-	if b := d.Arg.GetBoolean(); b != nil {
-		return settings.OnOff(b.GetBoolval())
-	}
-	if i := d.Arg.GetInteger(); i != nil {
-		return settings.OnOff(i.GetIval() != 0)
+	switch v := d.Arg.GetNode().(type) {
+	case *pgquery.Node_Integer:
+		return strconv.Itoa(int(v.Integer.Ival))
+	case *pgquery.Node_Float:
+		return v.Float.Fval
+	case *pgquery.Node_Boolean:
+		return strconv.FormatBool(v.Boolean.Boolval)
+	case *pgquery.Node_TypeName: // a word that is not a keyword
+		_, name := parse.QualifiedName(v.TypeName.Names)
+		return name
 	}
 	return d.Arg.GetString_().GetSval()
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/state/catalogcache"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/state/settings"
+	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -112,7 +113,7 @@ func (ch *Change) createDatabase(ctx context.Context, s *pgquery.CreatedbStmt) e
 // templateOf returns the database that CREATE DATABASE copies, nil for an empty one.
 func templateOf(dir *catalog.Directory, s *pgquery.CreatedbStmt) *catalog.Database {
 	for _, n := range s.Options {
-		if name, _ := optionText(n.GetDefElem().Arg); n.GetDefElem().Defname == "template" && !slices.Contains(templateDatabases, name) {
+		if name := syntax.OptionText(n.GetDefElem()); n.GetDefElem().Defname == "template" && !slices.Contains(templateDatabases, name) {
 			return dir.Databases[name]
 		}
 	}

@@ -2,7 +2,6 @@ package ddl
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -10,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/state/catalogcache"
 	"github.com/phantomdb/phantomdb/query/internal/state/settings"
+	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 )
@@ -30,32 +30,14 @@ func checkDatabaseOptions(dir *catalog.Directory, options []*pgquery.Node) error
 			return sqlstate.New(sqlstate.SyntaxError, "option %q not recognized", name)
 		}
 		seen = append(seen, name)
-		if text, isGiven := optionText(n.GetDefElem().Arg); isGiven {
-			given[name] = text
-			if err := checkDatabaseOption(dir, name, text); err != nil {
+		if d := n.GetDefElem(); d.Arg != nil { // not DEFAULT
+			given[name] = syntax.OptionText(d)
+			if err := checkDatabaseOption(dir, name, given[name]); err != nil {
 				return err
 			}
 		}
 	}
 	return checkDatabaseLocale(given)
-}
-
-// optionText returns the value of an option as a string, and false for DEFAULT.
-func optionText(n *pgquery.Node) (string, bool) {
-	switch v := n.GetNode().(type) {
-	case *pgquery.Node_String_:
-		return v.String_.Sval, true
-	case *pgquery.Node_Integer:
-		return strconv.Itoa(int(v.Integer.Ival)), true
-	case *pgquery.Node_Float:
-		return v.Float.Fval, true
-	case *pgquery.Node_Boolean:
-		return strconv.FormatBool(v.Boolean.Boolval), true
-	case *pgquery.Node_TypeName:
-		names := v.TypeName.Names
-		return names[len(names)-1].GetString_().GetSval(), true
-	}
-	return "", false
 }
 
 // templateDatabases are PostgreSQL's template databases. Both mean an empty database.

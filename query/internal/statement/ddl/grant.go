@@ -378,6 +378,9 @@ func (ch *Change) alterDefaultPrivilegesIn(ctx context.Context, tx *txn.Tx, sche
 	for _, role := range roles {
 		for _, namespace := range namespaces {
 			access, err := g.applyToGrantees(k, schema.DefaultAccess(role, k, namespace), role, privileges)
+			if err == nil && k == catalog.TypeObject && namespace == "" && access.PrivilegesOf(k, nil) != k.All() {
+				err = errFixedPrivileges()
+			}
 			if err == nil {
 				schema, err = schema.SetDefaultAccess(tx, catalog.DefaultAccess{Role: role, Kind: k, Namespace: namespace, Grants: access.Grants})
 			}

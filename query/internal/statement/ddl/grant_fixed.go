@@ -39,10 +39,14 @@ func (g *grant) checkFixedPrivileges(schema *catalog.Schema, k catalog.ObjectKin
 			return err
 		}
 		if access.PrivilegesOf(k, nil) != k.All() {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "revoking the use of built-in functions, types and languages from PUBLIC is not supported")
+			return errFixedPrivileges()
 		}
 	}
 	return nil
+}
+
+func errFixedPrivileges() error {
+	return sqlstate.New(sqlstate.FeatureNotSupported, "revoking the use of built-in functions, types and languages from PUBLIC is not supported")
 }
 
 // resolveFixedPrivilegeObject returns the name of a function, a type or a language that the statement names, or an error if it

@@ -60,6 +60,14 @@ func (ch *Change) LockReindexed(ctx context.Context, tables []*catalog.Table) (e
 
 // checkReindex returns an error if the object of a REINDEX does not exist, or if the role does not own it.
 func (ch *Change) checkReindex(p schemaPermit, s *pgquery.ReindexStmt) error {
+	for _, n := range s.Params {
+		switch d := n.GetDefElem(); {
+		case d.Defname == "tablespace" && syntax.OptionText(d) != "pg_default":
+			return sqlstate.New(sqlstate.UndefinedObject, "tablespace %q does not exist", syntax.OptionText(d))
+		case !slices.Contains([]string{"concurrently", "tablespace", "verbose"}, d.Defname):
+			return sqlstate.New(sqlstate.SyntaxError, "unrecognized REINDEX option %q", d.Defname)
+		}
+	}
 	if s.Kind == pgquery.ReindexObjectType_REINDEX_OBJECT_DATABASE || s.Kind == pgquery.ReindexObjectType_REINDEX_OBJECT_SYSTEM {
 		if s.Name != "" && s.Name != ch.Host.DatabaseName() {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "can only reindex the currently open database")
