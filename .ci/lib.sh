@@ -4,6 +4,7 @@
 # The pinned tools. The linters in Go have their versions in .ci/tools/go.mod.
 go_version=go1.27.5 # unless the machine has another release of this minor version
 shellcheck_version=0.9.0
+node_version=26 # or a later one
 ci_cache=${XDG_CACHE_HOME:-$HOME/.cache}/phantomdb-ci
 
 # sized FULL SHORT prints FULL, or SHORT in a rehearsal: see .ci/rehearse.
@@ -103,6 +104,15 @@ find_shellcheck() {
 	is_pinned || { mkdir -p "$dir" && from_conda "$dir" shellcheck "$shellcheck_version"; } || install shellcheck shellcheck
 	hash -r
 	is_pinned || { printf 'shellcheck %s is missing: put it into %s\n' "$shellcheck_version" "$dir" && return 1; }
+}
+
+# need_node fails without the Node.js of the programs in JavaScript. Debian's package is too old to install instead.
+need_node() {
+	local found
+	found=$(node --version 2>/dev/null) || found=none
+	[[ $found =~ ^v([0-9]+) ]] && [ "${BASH_REMATCH[1]}" -ge "$node_version" ] && return
+	printf '%s: Node.js is %s: put version %s or later on the PATH\n' "${0##*/}" "$found" "$node_version" >&2
+	return 1
 }
 
 find_qemu() {

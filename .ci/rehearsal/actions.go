@@ -21,8 +21,8 @@ var actions = map[string]func(ctx context.Context, m *machine, with map[string]s
 		return uploadArtifact(ctx, m, map[string]string{"name": pagesArtifact, "path": with["path"], "if-no-files-found": "error"}, s)
 	},
 	"actions/deploy-pages": deployPages,
-	// All jobs share the Go and the caches of this machine.
-	"actions/setup-go": doNothing, "actions/cache/save": doNothing, "actions/cache/restore": doNothing,
+	// All jobs share the Go, the Node.js and the caches of this machine.
+	"actions/setup-go": doNothing, "actions/setup-node": doNothing, "actions/cache/save": doNothing, "actions/cache/restore": doNothing,
 }
 
 func doNothing(context.Context, *machine, map[string]string, scope) error { return nil }

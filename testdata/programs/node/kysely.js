@@ -1,5 +1,6 @@
 const { assert, violates, run, url } = require('./check')
-const { Kysely, PostgresDialect, Migrator, NO_MIGRATIONS, sql } = require('kysely')
+const { Kysely, PostgresDialect, sql } = require('kysely')
+const { Migrator, NO_MIGRATIONS } = require('kysely/migration')
 const { Pool } = require('pg')
 
 const migrations = {
