@@ -99,9 +99,10 @@ func (s *Source) inspect(ctx context.Context, conn *pgconn.PgConn) error {
 	default:
 		return fmt.Errorf("the server is %.40q: expected PostgreSQL or PhantomDB", r[0])
 	}
-	if s.Indexes, err = sqlrows.Text(ctx, conn, "select indexdef from pg_indexes where schemaname !~ '^pg_' order by 1"); err != nil {
+	if rows, err = sqlrows.QueryYielding(ctx, conn, "select string_agg(indexdef, chr(10) order by indexdef) from pg_indexes where schemaname !~ '^pg_'"); err != nil {
 		return err
 	}
+	s.Indexes = rows[0][0]
 	if s.tables, err = sqlrows.Column(ctx, conn, relationsQuery); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
 )
@@ -16,7 +17,8 @@ import (
 func Planned(ctx context.Context, conn *pgconn.PgConn, isPhantomDB bool, example statementtimes.Example) []string {
 	t := &Tracer{conn: conn, isPhantomDB: isPhantomDB}
 	defer pgbench.Rollback(ctx, conn)
-	if parts := pgbench.Split(example.SQL); len(parts) != 1 || !isExplainable(parts[0]) || t.exec(ctx, "begin read only; set local statement_timeout = '2s'") != nil {
+	const begin = "begin read only; set local statement_timeout = '2s'; " + sqlrows.ShortLockTimeout
+	if parts := pgbench.Split(example.SQL); len(parts) != 1 || !isExplainable(parts[0]) || t.exec(ctx, begin) != nil {
 		return nil
 	}
 	plans, _ := t.plansOf(ctx, "costs on", example)
