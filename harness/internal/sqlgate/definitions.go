@@ -44,6 +44,7 @@ func (g *gate) judgeDefinition(j *judgement, c schemadiff.Change) {
 	case c.Kind == schemadiff.Index && strings.HasSuffix(c.After, schemadiff.Invalid):
 		j.regress("it is invalid: no query uses it, and writes may still pay for it")
 	case c.Kind == schemadiff.Index:
+		g.judgeWriteHazard(j, c)
 		g.judgeHOT(j, c)
 	case c.Kind == schemadiff.Table && c.Action == schemadiff.Altered && strings.HasSuffix(c.After, schemadiff.Unlogged):
 		j.regress("it is unlogged now: a crash empties it, and standbys cannot read it")

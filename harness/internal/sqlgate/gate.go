@@ -47,7 +47,7 @@ type gate struct {
 	applied      *quietRun
 	changes      []schemadiff.Change
 	losses       map[trace.Relation]loss
-	longKeys     map[schemadiff.ID]string // the column of each index
+	writeHazards map[schemadiff.ID]foundHazard
 }
 
 func (g *gate) hasSameScripts() bool { return g.before.trials == g.after.trials }

@@ -13,39 +13,61 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
 )
 
-// An entry of a B-tree has at most 2,704 bytes. The rows that exist have passed that limit, so no sampled value can fail.
+// The author of a migration knows which columns of an unbounded type stay short. So a limit of length needs a verdict only if the table has
+// had long values. The rows that exist have passed the limit, so no sampled value can fail.
 
-// longBytes is a length from which a column is one of free text.
-const longBytes = 1000
+// longShare of a limit is a length from which a column is one of free text.
+const longShare = 0.37
 
-var unboundedType = regexp.MustCompile(`^(text|citext|bytea|jsonb?|xml|tsvector|character varying(\(\d{4,}\))?|.*\[\])$`)
+// A foundHazard is that of a new index. isLikely is false if only long values fail, and the table has had none.
+type foundHazard struct {
+	reason   string
+	isLikely bool
+}
 
-// findLongKeys notes the new B-trees that are the first on a column which may get long values.
-func (g *gate) findLongKeys(ctx context.Context, before *pgconn.PgConn) {
-	g.longKeys = map[schemadiff.ID]string{}
+// findWriteHazards notes the new indexes that may reject a write.
+func (g *gate) findWriteHazards(ctx context.Context, before *pgconn.PgConn) {
+	g.writeHazards = map[schemadiff.ID]foundHazard{}
 	for _, c := range g.changes {
-		if c.Kind != schemadiff.Index || g.source.IsPhantomDB || !g.isUsed(c.Table, schemadiff.Inserts|schemadiff.Updates) {
+		if c.Kind != schemadiff.Index || c.Action == schemadiff.Dropped || !g.isUsed(c.Table, schemadiff.Inserts|schemadiff.Updates) {
 			continue
 		}
-		t := g.before.table(c.Table)
+		old, now, x := g.before.table(c.Table), *g.after.table(c.Table), g.after.index(c.Table, c.Name)
+		now.Indexes = old.Indexes
+		isKnown := slices.ContainsFunc(old.Indexes, func(known diagnosis.Existing) bool { return known.String() == x.String() })
+		h := writeHazardOf(&now, g.source.IsPhantomDB, x.Index)
+		if h == nil || isKnown || old.SQL == "" {
+			continue
+		}
 		isLong := func(column diagnosis.Column) bool {
-			if !unboundedType.MatchString(column.Type) {
-				return false
-			}
-			found, _ := sqlrows.Text(ctx, before, fmt.Sprintf("select exists (select from %s where octet_length(%s::text) >= %d)", t.SQL, column.SQL, longBytes))
-			return found != "f" // also if the role may not read it
+			condition := fmt.Sprintf("octet_length(%s::text) >= %.0f", column.SQL, longShare*float64(h.limitBytes))
+			found, _ := sqlrows.Text(ctx, before, fmt.Sprintf("select exists (select from %s where %s)", old.SQL, condition))
+			return found != "f" && slices.Contains(old.Columns, column) // also if the role may not read it
 		}
-		for _, column := range t.Columns {
-			stores := func(x diagnosis.Existing) bool {
-				return x.Method == "" && slices.ContainsFunc(slices.Concat(x.Keys, x.Include), regexp.MustCompile(`^`+regexp.QuoteMeta(column.SQL)+`( |$)`).MatchString)
-			}
-			if !unboundedType.MatchString(column.Type) || !stores(g.after.index(c.Table, c.Name)) || slices.ContainsFunc(t.Indexes, stores) {
-				continue
-			}
+		columns := slices.DeleteFunc(slices.Clone(h.longColumns), func(column diagnosis.Column) bool {
+			isColumn := regexp.MustCompile(`^` + regexp.QuoteMeta(column.SQL) + `( |$)`).MatchString
+			return slices.ContainsFunc(old.Indexes, func(x diagnosis.Existing) bool {
+				return x.Method == "" && slices.ContainsFunc(slices.Concat(x.Keys, x.Include), isColumn)
+			})
+		})
+		switch {
+		case h.limitBytes == 0:
+			g.writeHazards[c.ID] = foundHazard{h.reason, true}
+		case len(columns) > 0: // otherwise a B-tree limits them already
 			// The long rows of a queue are gone, but the source has counted them. They may have been in any column.
-			if isLong(column) || (g.usage != nil && g.usage.tables[c.Table].hasToasted && !slices.ContainsFunc(t.Columns, isLong)) {
-				g.longKeys[c.ID] = column.Name
-			}
+			hadLong := h.limitBytes == maxEntryBytes && g.usage != nil && g.usage.tables[c.Table].hasToasted
+			isLikely := slices.ContainsFunc(columns, isLong) || (hadLong && !slices.ContainsFunc(old.Columns, isLong))
+			g.writeHazards[c.ID] = foundHazard{h.reason, isLikely}
 		}
+	}
+}
+
+// judgeWriteHazard leaves an index open that may reject a write.
+func (g *gate) judgeWriteHazard(j *judgement, c schemadiff.Change) {
+	switch h := g.writeHazards[c.ID]; {
+	case h.isLikely:
+		j.leaveOpen(h.reason)
+	case h.reason != "":
+		j.warn("%s. So far %s has no such value", h.reason, c.Table.Name)
 	}
 }

@@ -37,7 +37,7 @@ func (g *gate) prepareStatements(ctx context.Context) error {
 			}
 			g.compareValues(ctx, before, after)
 			g.findLosses(ctx, before, after)
-			g.findLongKeys(ctx, before)
+			g.findWriteHazards(ctx, before)
 			return ctx.Err()
 		})
 	})

@@ -15,10 +15,6 @@ var settingsOfStatements = regexp.MustCompile(`(?i)^(search_path|timezone|\w+sty
 func (g *gate) unseenEffect(c schemadiff.Change) string {
 	isAdded, isDropped := c.Action == schemadiff.Added, c.Action == schemadiff.Dropped
 	switch c.Kind {
-	case schemadiff.Index:
-		if column := g.longKeys[c.ID]; column != "" {
-			return c.Table.Name + " gets long values, and one of over 2,700 bytes in " + column + " now fails with 54000"
-		}
 	case schemadiff.Policy:
 		if isDropped && c.Name == "" {
 			return "other roles now see all rows of " + c.Table.Name

@@ -40,8 +40,9 @@ type Table struct {
 	sharding    string // as phantom_sharding has it
 }
 
-// A Column is a column of a table. Type is as format_type has it, and Category is pg_type.typcategory.
-type Column struct{ Name, SQL, Type, Category string }
+// A Column is a column of a table. Type is as format_type has it, and Category is pg_type.typcategory. BaseType is the Type
+// that a domain is based on, and otherwise the same.
+type Column struct{ Name, SQL, Type, Category, BaseType string }
 
 // A ForeignKey has the SQL of its columns on both sides.
 type ForeignKey struct {
@@ -77,8 +78,9 @@ const (
 	userRelations = ` join pg_namespace n on n.oid = c.relnamespace where n.nspname !~ '^pg_' and n.nspname <> 'information_schema'`
 	tablesQuery   = `select c.oid, n.nspname, c.relname, quote_ident(n.nspname), quote_ident(c.relname), c.relkind, c.reltuples, pg_table_is_visible(c.oid),
 		case when c.relkind = 'v' then pg_get_viewdef(c.oid) end, c.relrowsecurity from pg_class c` + userRelations + ` order by 2, 3`
-	columnsQuery = `select c.oid, a.attnum, a.attname, quote_ident(a.attname), format_type(a.atttypid, a.atttypmod), (select typcategory from pg_type where oid = a.atttypid)
-		from pg_attribute a join pg_class c on c.oid = a.attrelid` + userRelations + ` and a.attnum > 0 and not a.attisdropped order by 1, 2`
+	columnsQuery = `select c.oid, a.attnum, a.attname, quote_ident(a.attname), format_type(a.atttypid, a.atttypmod), t.typcategory,
+		case when t.typtype = 'd' then format_type(t.typbasetype, t.typtypmod) else format_type(a.atttypid, a.atttypmod) end
+		from pg_attribute a join pg_type t on t.oid = a.atttypid join pg_class c on c.oid = a.attrelid` + userRelations + ` and a.attnum > 0 and not a.attisdropped order by 1, 2`
 	indexesQuery = `select i.indrelid, c.relname, quote_ident(c.relname), pg_get_indexdef(c.oid), i.indisunique, i.indisexclusion, i.indisprimary, i.indisvalid
 		from pg_index i join pg_class c on c.oid = i.indexrelid` + userRelations + ` order by 2`
 	foreignKeysQuery = `select conrelid, confrelid, array_to_string(conkey, ' '), array_to_string(confkey, ' '), confdeltype from pg_constraint where contype = 'f' order by conname`
@@ -91,12 +93,12 @@ const (
 		and exists (select from pg_am where amname = 'gist')` // a server without GiST has no operator classes for trigrams
 )
 
-// ReadSchema reads the catalog.
+// ReadSchema reads the catalog, outside of a transaction.
 func ReadSchema(ctx context.Context, conn *pgconn.PgConn) (*Schema, error) {
 	results := map[string][]sqlrows.Row{}
 	for _, sql := range []string{"select version()", tablesQuery, columnsQuery, indexesQuery, foreignKeysQuery} {
 		var err error
-		if results[sql], err = sqlrows.Query(ctx, conn, sql); err != nil {
+		if results[sql], err = sqlrows.QueryYielding(ctx, conn, sql); err != nil {
 			return nil, err
 		}
 	}
@@ -135,7 +137,7 @@ func (s *Schema) addTables(results map[string][]sqlrows.Row) {
 		}
 	}
 	each(columnsQuery, func(t *Table, r sqlrows.Row) {
-		t.Columns, byNumber[[2]string{r[0], r[1]}] = append(t.Columns, Column{r[2], r[3], r[4], r[5]}), r[3]
+		t.Columns, byNumber[[2]string{r[0], r[1]}] = append(t.Columns, Column{r[2], r[3], r[4], r[5], r[6]}), r[3]
 	})
 	each(indexesQuery, func(t *Table, r sqlrows.Row) {
 		t.Indexes = append(t.Indexes, Existing{
