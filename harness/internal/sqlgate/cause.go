@@ -87,9 +87,9 @@ func (r *row) explainTable(old, now tableWork) {
 		r.add("it searches %d partitions of %s, and searched %d", now.partitions, now.name, old.partitions)
 	case now.Written >= countFactor*old.Written && now.Written > 0:
 		r.add("it writes %s of %s, and wrote %s", formatRows(now.Written), now.name, formatCount(old.Written))
-	case len(worseCounts(cost{Work: trace.Work{Read: old.Read}}, cost{Work: trace.Work{Read: now.Read}})) > 0:
+	case len(worseCounts(cost{Work: trace.Work{Read: old.Read}}, cost{Work: trace.Work{Read: now.Read}}, countFactor)) > 0:
 		r.add("it reads %s of %s, and read %s", formatRows(now.Read), now.name, formatCount(old.Read))
-	case len(worseCounts(cost{Work: old.Work}, cost{Work: now.Work})) > 0:
+	case len(worseCounts(cost{Work: old.Work}, cost{Work: now.Work}, countFactor)) > 0:
 		r.add("it uses %s buffers of %s and its indexes, and used %s", formatCount(now.Buffers), now.name, formatCount(old.Buffers))
 	}
 }

@@ -10,6 +10,8 @@
 //   - Its locks. quietrun.go counts the work under each, queue.go finds the transactions before them, blocking.go runs the migration
 //     under the load, lockneeds.go knows who needs each, and lockverdict.go judges. conventions.go judges what depends on the tool.
 //
+// It also judges the indexes of phantom tune: writehazard.go says which may reject a write, and indexgate.go which make a statement slower.
+//
 // # Promises
 //
 //   - With one address the user's database is only read: see package dbcopy. The command of --migrate cannot connect to it: see package outbound.

@@ -119,7 +119,7 @@ func judgeWAL(rows []*row) {
 func (g *gate) excuseBackfill(r *row, old, now *trace.Statement) {
 	was, is, compact := old.Heaviest(), now.Heaviest(), r.After
 	compact.Buffers = r.Before.Buffers
-	if g.applied == nil || !r.isCertain() || was == nil || is == nil || len(worseCounts(r.Before, compact)) > 0 || !slices.Equal(was.Outline(), is.Outline()) {
+	if g.applied == nil || !r.isCertain() || was == nil || is == nil || len(worseCounts(r.Before, compact, countFactor)) > 0 || !slices.Equal(was.Outline(), is.Outline()) {
 		return
 	}
 	const mostGrowth = 4 // the old version of each row, and a wider new one

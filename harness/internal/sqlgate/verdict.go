@@ -59,10 +59,10 @@ var counts = []struct {
 	{"round trips", func(c cost) float64 { return c.RoundTrips }, 3},
 }
 
-// worseCounts describes the counts that are much higher in b than in a.
-func worseCounts(a, b cost) (list []string) {
+// worseCounts describes the counts that are higher in b than in a by a factor.
+func worseCounts(a, b cost, factor float64) (list []string) {
 	for _, c := range counts {
-		if from, to := c.of(a), c.of(b); to >= countFactor*from && to-from >= c.least {
+		if from, to := c.of(a), c.of(b); to >= factor*from && to-from >= c.least {
 			list = append(list, fmt.Sprintf("%s %s → %s", c.name, formatCount(from), formatCount(to)))
 		}
 	}
@@ -87,7 +87,7 @@ func (r *row) judgeCosts(threshold float64, leastTime time.Duration) {
 	if len(ratios) >= minPairs {
 		r.Change = new(paired.Mean(ratios, confidence))
 	}
-	c, worse := r.Change, worseCounts(r.Before, r.After)
+	c, worse := r.Change, worseCounts(r.Before, r.After, countFactor)
 	matters := c != nil && time.Duration(c.Mean*float64(r.Before.Time)) >= leastTime
 	switch {
 	case len(worse) > 0 && (c == nil || c.High >= 0): // unless it is certainly faster, as a scan can be
@@ -102,7 +102,7 @@ func (r *row) judgeCosts(threshold float64, leastTime time.Duration) {
 	case matters && c.Mean > threshold && c.Low > -threshold:
 		r.Verdict, r.IsByTime, r.IsSuspect = benchmarks.Inconclusive, true, true
 		r.add("it may be slower: %v", *c)
-	case c != nil && (1+c.High)*(1+threshold) < 1 || len(worseCounts(r.After, r.Before)) > 0:
+	case c != nil && (1+c.High)*(1+threshold) < 1 || len(worseCounts(r.After, r.Before, countFactor)) > 0:
 		r.Verdict = benchmarks.Improve
 	case c == nil || c.High > threshold:
 		r.IsByCounts = true

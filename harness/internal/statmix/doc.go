@@ -5,6 +5,7 @@
 //
 // A statement is covered only if its script has about the recorded rows and buffers per call. fidelity.go searches for such values.
 // A guessed value has the mark workload.Guess, which keeps it out of the indexes that package diagnosis proposes.
+// calls.go finds unusual values instead, for which a plan may fail.
 //
 // Only Read uses the user's server, and only reads. The samples and the trial of each script use a copy.
 package statmix

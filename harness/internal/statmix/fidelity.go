@@ -147,21 +147,30 @@ func (b *builder) search(ctx context.Context, f *family) (best *script, err erro
 	return best, nil
 }
 
+// newClient returns a client with the variables that a run of a script sets at its start.
+func (b *builder) newClient(ctx context.Context, s *script) (*pgbench.Client, error) {
+	client := pgbench.NewClients(1, pgbench.Options{Seed: 1})[0]
+	client.Connect(b.user)
+	for name, sql := range s.start {
+		rows, err := b.query(ctx, sql)
+		if err != nil {
+			return nil, err
+		}
+		top, _ := strconv.ParseInt(rows[0][0], 10, 64)
+		client.SetInteger(name, top)
+	}
+	return client, nil
+}
+
 // try runs a script a few times, rolls it back, and returns the work of the recorded statement. A trace would take ten times as long.
 func (b *builder) try(ctx context.Context, s *script) (mean work, err error) {
 	parsed, err := pgbench.Parse(File, s.body)
 	if err != nil {
 		return mean, err
 	}
-	client := pgbench.NewClients(1, pgbench.Options{Seed: 1})[0]
-	client.Connect(b.user)
-	for name, sql := range s.start {
-		rows, err := b.query(ctx, sql)
-		if err != nil {
-			return mean, err
-		}
-		top, _ := strconv.ParseInt(rows[0][0], 10, 64)
-		client.SetInteger(name, top)
+	client, err := b.newClient(ctx, s)
+	if err != nil {
+		return mean, err
 	}
 	begin := fmt.Sprintf("begin; set local statement_timeout = %d", trialTimeout.Milliseconds())
 	if !b.schema.IsPhantomDB { // the session's counters lack the work of parallel workers

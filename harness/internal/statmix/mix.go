@@ -96,31 +96,11 @@ func Build(ctx context.Context, statements []Statement, source *pgconn.Config, c
 	if err != nil {
 		return nil, err
 	}
-	admin, user := copied.Admin(), copied.Config()
-	if admin.RuntimeParams["search_path"], err = dbcopy.SearchPath(ctx, user); err != nil {
-		return nil, err
-	}
-	admin.RuntimeParams["statement_timeout"] = "0"
-	conn, err := sqladdress.Connect(ctx, admin)
+	b, err := openBuilder(ctx, copied)
 	if err != nil {
 		return nil, err
 	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	b := &builder{Mix: Mix{IsComplete: true}, conn: conn, thrift: 1, names: map[string]bool{}, indexed: map[*diagnosis.Table][][]atom{}}
-	if b.user, err = sqladdress.Connect(ctx, user); err != nil {
-		return nil, err
-	}
-	defer b.user.Close(context.WithoutCancel(ctx))
-	if b.schema, err = diagnosis.ReadSchema(ctx, conn); err != nil {
-		return nil, err
-	}
-	if b.functions, err = sqlrows.Query(ctx, conn, functionsQuery); err != nil {
-		return nil, err
-	}
-	_ = conn.Exec(ctx, "select setseed(0)").Close() // the same rows give the same samples, where the server can
-	for _, t := range b.schema.Tables {
-		b.indexed[t] = indexedExpressions(t)
-	}
+	defer b.close(ctx)
 	for _, other := range others {
 		if err := sqladdress.With(ctx, other, func(conn *pgconn.PgConn) error { return b.addIndexesOf(ctx, conn) }); err != nil {
 			return nil, err
@@ -137,7 +117,7 @@ func Build(ctx context.Context, statements []Statement, source *pgconn.Config, c
 	}
 	for _, f := range families {
 		doubt := errorkinds.Printable(b.add(ctx, f))
-		if conn.IsClosed() || b.user.IsClosed() || ctx.Err() != nil {
+		if b.conn.IsClosed() || b.user.IsClosed() || ctx.Err() != nil {
 			return nil, cmp.Or(ctx.Err(), fmt.Errorf("the copy has closed the connection: %s", doubt))
 		}
 		if f.Query == lostText {
@@ -171,6 +151,40 @@ type builder struct {
 	resultBytes int
 }
 
+// openBuilder connects to a copy, and reads its catalog.
+func openBuilder(ctx context.Context, copied dbcopy.Copy) (_ *builder, err error) {
+	admin, user := copied.Admin(), copied.Config()
+	if admin.RuntimeParams["search_path"], err = dbcopy.SearchPath(ctx, user); err != nil {
+		return nil, err
+	}
+	admin.RuntimeParams["statement_timeout"] = "0"
+	b := &builder{Mix: Mix{IsComplete: true}, thrift: 1, names: map[string]bool{}, indexed: map[*diagnosis.Table][][]atom{}}
+	if b.conn, err = sqladdress.Connect(ctx, admin); err != nil {
+		return nil, err
+	}
+	if b.user, err = sqladdress.Connect(ctx, user); err != nil {
+		return nil, errors.Join(err, b.conn.Close(context.WithoutCancel(ctx)))
+	}
+	if b.schema, err = diagnosis.ReadSchema(ctx, b.conn); err == nil {
+		b.functions, err = sqlrows.Query(ctx, b.conn, functionsQuery)
+	}
+	if err != nil {
+		b.close(ctx)
+		return nil, err
+	}
+	_ = b.conn.Exec(ctx, "select setseed(0)").Close() // the same rows give the same samples, where the server can
+	for _, t := range b.schema.Tables {
+		b.indexed[t] = indexedExpressions(t)
+	}
+	return b, nil
+}
+
+func (b *builder) close(ctx context.Context) {
+	for _, conn := range []*pgconn.PgConn{b.conn, b.user} {
+		_ = conn.Close(context.WithoutCancel(ctx)) // the copy keeps nothing of them
+	}
+}
+
 // addIndexesOf adds the indexes of another database to the tables with the same names.
 func (b *builder) addIndexesOf(ctx context.Context, conn *pgconn.PgConn) error {
 	other, err := diagnosis.ReadSchema(ctx, conn)
@@ -187,6 +201,9 @@ func (b *builder) addIndexesOf(ctx context.Context, conn *pgconn.PgConn) error {
 	}
 	return nil
 }
+
+// unrepeatable are the first words of the statements that a script cannot repeat.
+var unrepeatable = []string{"copy", "truncate", "refresh"}
 
 // add adds the entry and the script of a statement. It returns why the statement is not covered, or "".
 func (b *builder) add(ctx context.Context, f *family) (doubt string) {
@@ -213,7 +230,7 @@ func (b *builder) add(ctx context.Context, f *family) (doubt string) {
 	var s *script
 	switch {
 	case err != nil:
-	case slices.Contains([]string{"copy", "truncate", "refresh"}, firstWord(e.SQL)):
+	case slices.Contains(unrepeatable, firstWord(e.SQL)):
 		err = errors.New("a workload cannot repeat it")
 	case len(a.references) == 0 && !a.mayWrite && !a.hasUnknownTable:
 		b.Tableless = append(b.Tableless, e)

@@ -19,6 +19,9 @@ type script struct {
 	*family
 	// preparable is Entry.SQL, and body has the commands and statements.
 	name, preparable, body string
+	// statements is the end of body.
+	statements string
+	searched   []searchedKey
 	// start has a query for each variable that a run sets at its start.
 	start    map[string]string
 	doubt    string
@@ -32,7 +35,8 @@ type draft struct {
 	commands, helpers []string
 	start             map[string]string
 	// values has the SQL for each parameter.
-	values map[int]string
+	values   map[int]string
+	searched []searchedKey
 }
 
 // analyze parses a form of a family's statement.
@@ -108,6 +112,7 @@ func (b *builder) newScript(ctx context.Context, f *family, c choice) (*script, 
 		sql = "begin;\n" + sql + "\n" + checkDeferred + "\nrollback;"
 	}
 	s.body = strings.Join(append(d.commands, sql), "\n")
+	s.statements, s.searched = sql, d.searched
 	return s, nil
 }
 
@@ -162,6 +167,11 @@ func (d *draft) variable(r *reference, b binding) string {
 
 // addSample adds the command that sets the variables of a reference.
 func (d *draft) addSample(r *reference, rows *sample) {
+	for _, b := range r.bindings {
+		if (b.use == asValue || b.use == asArray) && b.offset == 0 {
+			d.searched = append(d.searched, searchedKey{r.table.SQL, b.key, d.variable(r, b), b.use == asArray})
+		}
+	}
 	// All keys of a large table make the cache work as it does for the application.
 	if first := r.bindings[0]; len(r.bindings) == 1 && first.use == asValue && len(r.filters) == 0 && r.categoryOf(first.key) == "N" {
 		if low, high, ok := rows.denseRange(); ok {
