@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	shopSchema = `create table buyers (id int primary key, mail text, n int); insert into buyers select i, 'M' || i, 0 from generate_series(1, 50000) i;
-		create table events (id bigserial primary key, kind text); insert into events (kind) select 'K' || i from generate_series(1, 50000) i;
+	shopSchema = `create table buyers (id int primary key, mail varchar(100), n int); insert into buyers select i, 'M' || i, 0 from generate_series(1, 50000) i;
+		create table events (id bigserial primary key, kind varchar(100)); insert into events (kind) select 'K' || i from generate_series(1, 50000) i;
 		create index buyers_own on buyers (n); create extension if not exists pg_stat_statements; analyze;`
 	// The script misleads: the application never searches the events.
 	shopScript = `\set id random(1, 50000)
@@ -87,6 +87,7 @@ func TestTuneAppliesWhatHelps(t *testing.T) {
 					Indexes []struct{ Title, State string }
 				}
 			}
+			out = strings.NewReplacer("(mail)::text", "mail", "(kind)::text", "kind").Replace(out) // only PostgreSQL shows the casts
 			require.NoError(t, json.Unmarshal([]byte(out), &report))
 			require.ElementsMatch(t, []struct{ Title, State string }{
 				{"index on public.buyers ((lower(mail)))", "kept"}, {"index on public.events ((lower(kind)))", "removed"},

@@ -41,7 +41,8 @@ var harnessTiers = [][]string{
 	{"testbed", "simulation"},
 	{"dbcopy"},
 	{"statmix"},
-	{"tune", "sqlgate", "processes"},
+	{"sqlgate", "processes"},
+	{"tune"},
 	{"unittests", "repocheck"},
 }
 

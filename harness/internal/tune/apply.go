@@ -22,6 +22,7 @@ import (
 // applyOptions are the flags that change the user's database.
 type applyOptions struct {
 	applies, undoes       bool
+	allowsStandbys        bool
 	every, watch, maxIdle time.Duration
 	limits                live.Limits
 }
@@ -29,6 +30,7 @@ type applyOptions struct {
 func (o *applyOptions) defineApplyFlags(fs *flag.FlagSet) {
 	fs.BoolVar(&o.applies, "apply", false, "build the confirmed indexes at ADDRESS, and keep those that help the application; implies --only indexes")
 	fs.BoolVar(&o.undoes, "undo", false, "remove the indexes that --apply has built from --dir, and do nothing else")
+	fs.BoolVar(&o.allowsStandbys, "allow-standbys", false, "with --apply or --undo: go on although dropping an index can cancel queries on the server's standbys")
 	fs.DurationVar(&o.every, "every", 0, "with --apply: begin a round after each `duration`, until an interrupt")
 	fs.DurationVar(&o.watch, "watch", 5*time.Minute, "with --apply: `duration` for which the application is watched before a build, and after it")
 	fs.DurationVar(&o.maxIdle, "max-idle", 7*24*time.Hour, "with --apply: remove an index of tune that was not used for this `duration`")
@@ -54,6 +56,7 @@ func (o *options) checkApplyFlags(fs *flag.FlagSet) error {
 	}
 	fs.Visit(func(f *flag.Flag) {
 		expect(o.applies || !slices.Contains([]string{"every", "watch", "max-idle", "max-indexes", "max-space"}, f.Name), "--%s needs --apply", f.Name)
+		expect(o.applies || o.undoes || f.Name != "allow-standbys", "--allow-standbys needs --apply or --undo")
 		expect(f.Name != "every" || o.every >= time.Second, "--every %v: expected 1s or more", o.every)
 	})
 	if !o.applies {
@@ -95,7 +98,7 @@ func (a *applier) connect(ctx context.Context, o *options) error {
 		return err
 	}
 	a.manager, err = live.Open(ctx, config, live.Options{
-		Dir: o.dir, Limits: o.limits, Watch: o.watch, MaxIdle: o.maxIdle, Every: o.every, Redact: o.redactor.Error,
+		Dir: o.dir, Limits: o.limits, Watch: o.watch, MaxIdle: o.maxIdle, Every: o.every, AllowsStandbys: o.allowsStandbys, Redact: o.redactor.Error,
 		OnWait: func(text string) { a.progress.SetText(errorkinds.Printable(text)) },
 		OnStep: func(title string, s live.Step) {
 			a.progress.Remark(errorkinds.Printable(fmt.Sprintf("%s %s %s: %s", s.Time.Format(time.DateTime), s.State, title, s.Text)))
@@ -125,6 +128,7 @@ func (a *applier) begin(ctx context.Context, o *options) error {
 		return err
 	}
 	if err := a.manager.Check(ctx); err != nil {
+		a.close(ctx) // a session that began in a read-only database would stay read-only
 		return err
 	}
 	a.hasBegun = true
@@ -165,6 +169,7 @@ func (a *applier) apply(ctx context.Context, confirmed []finding) (*live.Report,
 		if len(f.candidate.Indexes) == 0 {
 			continue
 		}
+		f.candidate.Harm = f.Harm
 		if err := a.manager.Try(ctx, f.candidate); err != nil {
 			return nil, err
 		}

@@ -21,9 +21,10 @@ database to a scratch server on this machine, and measures each change there in 
 transactions. Fresh pairs must confirm a gain in throughput, without a higher p99 latency. It writes apply.sql, undo.sql
 and tune.html to --dir, and without --apply it changes nothing.
 
-With --apply it builds each confirmed index at ADDRESS, without blocking writes. It compares the application's statements
-before and after, keeps the index if they gain, and otherwise removes it. --every repeats that. applied.json in --dir
-records each step. --undo removes the indexes of that record, and no others.
+With --apply it builds each confirmed index at ADDRESS, without blocking writes, unless the index could make a write fail
+or a recorded statement ten times dearer. It compares the application's statements before and after, keeps the index if
+they gain, and otherwise removes it. --every repeats that. applied.json in --dir records each step. --undo removes the
+indexes of that record, and no others.
 
 The workload is one that load takes: scripts, a standard workload, or a log of PostgreSQL. Without one it is made from
 pg_stat_statements, and saved in --dir. Indexes, ANALYZE and shard keys are proposed from the plans that have run.
@@ -110,7 +111,7 @@ const minRuns = 2 + 2*(2+firstLook)
 func (o *options) fingerprint() string {
 	config, _ := sqladdress.Parse(o.address) // parseOptions has checked it
 	text := fmt.Sprint(o.trials.Fingerprint(), " ", sqladdress.WithoutPassword(config), " ", o.isDisposable, " ", o.memoryBytes)
-	if o.applies { // which also measures the keys
+	if o.applies { // which tries other indexes
 		text += " apply"
 	}
 	return text

@@ -5,6 +5,7 @@
 // knobs.go lists the settings. lab.go runs the workload in a configuration, and pairs.go decides from pairs of runs whether a change
 // gains. copy.go sets the knobs of the copy, which package dbcopy keeps. journal.go lets a run resume. report.go and page.go write the results.
 // apply.go has the rounds of --apply, which hand the confirmed indexes to package live, and report_applied.go their part of the report.
+// harm.go passes each index through the SQL gate.
 //
 // # Promises
 //

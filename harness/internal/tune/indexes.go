@@ -42,6 +42,9 @@ func (t *tuner) searchIndexes(ctx context.Context) error {
 			return err
 		}
 		list := c.candidates()
+		if t.applier.manager != nil {
+			list = preferHarmless(schema, list)
+		}
 		i := slices.IndexFunc(list, func(x candidate) bool {
 			earlier, isTried := tried[x.String()]
 			isConfirmed := slices.ContainsFunc(t.best, func(c change) bool { return c.Title == x.String() })
@@ -60,6 +63,7 @@ func (t *tuner) searchIndexes(ctx context.Context) error {
 		}
 		tried[x.String()], f.Cause = x, x.cause
 		f.candidate.Fix, f.candidate.Names, f.candidate.SearchPath = x.Fix, names[x.String()], t.copy.searchPath
+		f.Harm = writeHazard(schema, x.Fix)
 		t.add(f)
 	}
 }
@@ -133,8 +137,6 @@ func changeOf(fix diagnosis.Fix, names []string) change {
 type build struct {
 	Error string
 	Bytes float64
-	// KeyBytes is the size of the longest key. Only --apply measures it.
-	KeyBytes float64
 	footprint
 }
 
@@ -167,7 +169,7 @@ func (t *tuner) judgeFix(ctx context.Context, x candidate, names []string, befor
 		f, err = t.judge(ctx, t.best, c)
 	}
 	f.Bytes = b.Bytes
-	f.candidate.Bytes, f.candidate.KeyBytes = int64(b.Bytes), int64(b.KeyBytes)
+	f.candidate.Bytes = int64(b.Bytes)
 	return f, err
 }
 
@@ -191,31 +193,8 @@ func (t *tuner) build(ctx context.Context, c change, fix diagnosis.Fix, names []
 		bytes, wrong := t.sizeOf(ctx, fix.Table, fix.Table.SchemaSQL+"."+name)
 		b.Bytes, err = b.Bytes+bytes, errors.Join(err, wrong)
 	}
-	if err == nil && t.applier.manager != nil {
-		b.KeyBytes, err = t.longestKey(ctx, fix)
-	}
 	b.footprint = footprintOf(traced)
 	return b, err
-}
-
-// longestKey returns the most bytes that a row of the copy has in one of a fix's B-trees.
-func (t *tuner) longestKey(ctx context.Context, fix diagnosis.Fix) (bytes float64, err error) {
-	config := t.copy.Admin()
-	config.RuntimeParams["search_path"], config.RuntimeParams["statement_timeout"] = t.copy.searchPath, "0"
-	err = sqladdress.With(ctx, config, func(conn *pgconn.PgConn) error {
-		for _, x := range fix.Indexes {
-			if x.Method != "" {
-				continue
-			}
-			rows, err := sqlrows.Query(ctx, conn, fmt.Sprintf("select max(octet_length(concat(%s))) from %s", strings.Join(x.Values(), ", "), x.Table.SQL))
-			if err != nil {
-				return err
-			}
-			bytes = max(bytes, rows[0].Number(0))
-		}
-		return nil
-	})
-	return bytes, err
 }
 
 // sizeOf returns the bytes of an index of the copy.

@@ -64,6 +64,7 @@ type finding struct {
 	Reason      string       `json:"reason,omitempty"`
 	Cause       string       `json:"cause,omitempty"` // the problem that it was to fix
 	Bytes       float64      `json:"bytes,omitempty"` // of an index
+	Harm        string       `json:"harm,omitempty"`  // the SQL gate's objection to an index
 	Measurement *measurement `json:"measurement,omitempty"`
 
 	// candidate has Indexes if the change only builds some.
@@ -194,12 +195,15 @@ func (r *report) printText(c *cli.Console, o *options) {
 	fmt.Fprintln(c.Out, r.sentence())
 	for _, f := range r.with(confirmed) {
 		heading := c.Paint(cli.Green, errorkinds.Printable(f.Apply))
-		if r.builtFor(f) != nil { // the user has nothing to run
+		if r.builtFor(f) != nil || (r.Applied != nil && f.Harm != "") { // the user has nothing to run
 			heading = errorkinds.Printable(f.Title)
 		}
 		fmt.Fprintf(c.Out, "\n%s\n  %s\n", heading, f.Figures())
 		if f.Cause != "" {
 			fmt.Fprintf(c.Out, "  without it, %s\n", f.Cause)
+		}
+		if f.Harm != "" && r.Applied == nil {
+			fmt.Fprintf(c.Out, "  but %s\n", errorkinds.Printable(f.Harm))
 		}
 		for i, e := range f.Measurement.Effects[:min(len(f.Measurement.Effects), printedEffects)] {
 			if i > 0 && max(e.Before, e.After) < 2*min(e.Before, e.After) { // less competition for CPUs explains as much
@@ -257,7 +261,8 @@ func (r *report) allNotes() []string {
 	return notes
 }
 
-// script returns the SQL that applies or undoes the changes. Those that drop an index are comments, and those of --apply have no SQL.
+// script returns the SQL that applies or undoes the changes. Those that drop an index or that --apply has found harmful are comments,
+// and those of --apply have no SQL.
 func (r *report) script(undoes bool) string {
 	var b strings.Builder
 	comment := func(text string) { fmt.Fprintf(&b, "-- %s\n", errorkinds.Printable(text)) }
@@ -281,6 +286,13 @@ func (r *report) script(undoes bool) string {
 			comment(fmt.Sprintf("--apply has built it, and it is %s: %s.", x.State, x.Reason))
 		case f.Verdict == onlyCosts:
 			comment("Only if no other client needs the index: " + sql)
+		case f.Harm != "":
+			comment("But " + f.Harm + ".")
+			if r.Applied != nil { // it has refused the index, and running the rest of the script must not build that
+				comment("Only if you accept that: " + sql)
+			} else {
+				b.WriteString(sql + "\n")
+			}
 		default:
 			b.WriteString(sql + "\n")
 		}

@@ -83,7 +83,13 @@ func tune(ctx context.Context, c *cli.Console, o *options, j *journal, a *applie
 	if t.schema, err = readSchema(ctx, source.Config); err != nil {
 		return nil, err
 	}
-	return r, t.search(ctx, o)
+	if err := t.search(ctx, o); err != nil || !o.applies {
+		return r, err
+	}
+	if recorded, err = statmix.Read(ctx, source.Config, source.Database); err != nil { // all of them, whatever the workload has
+		return nil, err
+	}
+	return r, t.judgeHarm(ctx, recorded)
 }
 
 // makeWorkload makes the workload from the statements that the server has recorded, and saves it. A resumed run keeps that of the first.

@@ -36,7 +36,7 @@ const catalogQuery = `select c.relnamespace::regnamespace, i.indrelid::regclass,
 	where c.relname ~ '_tune_[0-9a-f]{8}$' or c.oid in (select objoid from pg_description where starts_with(description, '` + markPrefix + `'))`
 
 func (s *session) readCatalog(ctx context.Context) (all catalog, err error) {
-	rows, err := sqlrows.Query(ctx, s.conn, catalogQuery)
+	rows, err := sqlrows.QueryYielding(ctx, s.conn, catalogQuery)
 	for _, r := range rows {
 		all = append(all, stored{
 			schema: r[0], table: r[1], name: r[2], comment: r[3], definition: r[4], isValid: r[5] == "t", isNeeded: r[6] == "t",
@@ -49,8 +49,8 @@ func (s *session) readCatalog(ctx context.Context) (all catalog, err error) {
 // errGone says that the server has no trace of a part.
 var errGone = errors.New("it was dropped")
 
-// find returns the index of a part, or why there is none that is ours. Between the build and the comment, the proof is the random name,
-// which the record had before the server.
+// find returns the index of a part, or why there is none that is ours. The proof is the comment. A build that has failed has none,
+// and leaves an invalid index, which serves no statement. Its mark is the random name, which the record had before the server.
 func (c catalog) find(p *part) (stored, error) {
 	i := slices.IndexFunc(c, func(x stored) bool { return x.schema == p.Schema && x.name == p.Name })
 	if i < 0 {
@@ -61,7 +61,7 @@ func (c catalog) find(p *part) (stored, error) {
 	}
 	x, isComplete := c[i], p.Definition != ""
 	switch {
-	case x.comment != mark(p.Name) && (isComplete || x.comment != ""):
+	case x.comment != mark(p.Name) && (isComplete || x.isValid || x.comment != ""):
 		return stored{}, errors.New("it was replaced, or has another comment")
 	case x.table != p.Table || (isComplete && x.definition != p.Definition):
 		return stored{}, errors.New("its definition has changed")
@@ -107,16 +107,17 @@ func (c catalog) scans() (sum float64) {
 // A leaf is a table that has rows: a partition, or a table without partitions.
 type leaf struct {
 	schema, table string // SQL
+	oid           string
 	mayIndex      bool
 }
 
 // leavesOf returns the tables that need an index. An index of a partitioned table cannot be built or dropped without stopping its
 // writers, so each partition gets an index of its own.
 func (s *session) leavesOf(ctx context.Context, table string) (all []leaf, err error) {
-	rows, err := sqlrows.Query(ctx, s.conn, `select relnamespace::regnamespace, oid::regclass, pg_has_role(relowner, 'usage') and has_schema_privilege(relnamespace, 'create')
+	rows, err := sqlrows.QueryYielding(ctx, s.conn, `select relnamespace::regnamespace, oid::regclass, pg_has_role(relowner, 'usage') and has_schema_privilege(relnamespace, 'create'), oid
 		from pg_class where relkind in ('r', 'm') and (oid = to_regclass($1) or oid in (select relid from pg_partition_tree(to_regclass($1)))) order by relname`, []byte(table))
 	for _, r := range rows {
-		all = append(all, leaf{schema: r[0], table: r[1], mayIndex: r[2] == "t"})
+		all = append(all, leaf{schema: r[0], table: r[1], oid: r[3], mayIndex: r[2] == "t"})
 	}
 	return all, err
 }

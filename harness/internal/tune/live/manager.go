@@ -26,6 +26,8 @@ type Options struct {
 	Watch, MaxIdle time.Duration
 	// Every is the time from one round to the next, 0 for a single round.
 	Every time.Duration
+	// AllowsStandbys accepts that dropping an index can cancel their queries.
+	AllowsStandbys bool
 	// OnStep is called when a step is recorded, and OnWait before a wait.
 	OnStep func(title string, s Step)
 	OnWait func(text string)
@@ -38,8 +40,11 @@ type Candidate struct {
 	diagnosis.Fix
 	// Names has a name for each index that needs no quotes.
 	Names []string
-	// Bytes is its size on the copy, and KeyBytes that of its longest key in a B-tree.
-	Bytes, KeyBytes int64
+	// Bytes is its size on the copy.
+	Bytes int64
+	// Harm is the SQL gate's objection, or "". IsUnjudged says that the gate has only missed a statement.
+	Harm       string
+	IsUnjudged bool
 	// SearchPath resolves the names in its expressions.
 	SearchPath string
 }
@@ -51,6 +56,9 @@ type Manager struct {
 	record  *record
 	// readStatements reads pg_stat_statements. Tests replace it.
 	readStatements func(context.Context) ([]statmix.Statement, error)
+
+	// minOldTransaction is that constant. Tests lower it.
+	minOldTransaction time.Duration
 
 	// These are for the next Report.
 	changed      map[*entry]bool
@@ -71,7 +79,8 @@ func Open(ctx context.Context, config *pgconn.Config, o Options) (*Manager, erro
 	if err != nil {
 		return nil, err
 	}
-	m := &Manager{Options: o, session: s, changed: map[*entry]bool{}}
+	s.allowsStandbys = o.AllowsStandbys
+	m := &Manager{Options: o, session: s, changed: map[*entry]bool{}, minOldTransaction: minOldTransaction}
 	database, err := sqlrows.Text(ctx, s.conn, "select current_database()")
 	if err == nil {
 		m.record, err = readRecord(o.Dir, s.database)
@@ -92,7 +101,7 @@ func (m *Manager) IsConnected(ctx context.Context) bool { return m.session.conn.
 
 // Check returns an error unless indexes can be built and judged.
 func (m *Manager) Check(ctx context.Context) error {
-	if err := m.session.checkPrivileges(ctx); err != nil {
+	if err := cmp.Or(checkVersion(m.session.version), m.session.checkFitnessAnew(ctx), m.session.checkPrivileges(ctx)); err != nil {
 		return err
 	}
 	_, err := m.snapshot(ctx)
@@ -166,8 +175,12 @@ func (m *Manager) Try(ctx context.Context, c Candidate) error {
 
 // prepare gives an entry its parts and the window before the build, or returns why it must not be built.
 func (m *Manager) prepare(ctx context.Context, e *entry, c Candidate) (objection string, err error) {
-	if objection := cmp.Or(c.hazard(), m.Hold(e.Title)); objection != "" {
+	m.isIncomplete = m.isIncomplete || c.IsUnjudged
+	if objection := cmp.Or(c.Harm, m.Hold(e.Title)); objection != "" {
 		return objection, nil
+	}
+	if i := slices.IndexFunc(c.Indexes, func(x diagnosis.Index) bool { return x.Extension != "" }); i >= 0 {
+		return "it needs the extension " + c.Indexes[i].Extension, nil
 	}
 	all, err := m.session.readCatalog(ctx)
 	if err != nil {
@@ -201,6 +214,17 @@ func (m *Manager) prepare(ctx context.Context, e *entry, c Candidate) (objection
 	if objection := m.checkLimits(all, e); objection != "" {
 		return objection, nil
 	}
+	if objection, err = m.watchBefore(ctx, e, leaves); objection != "" {
+		m.isIncomplete = true
+	}
+	return objection, err
+}
+
+// watchBefore gives an entry the window before the build, or returns why the index cannot be built or judged now.
+func (m *Manager) watchBefore(ctx context.Context, e *entry, leaves []leaf) (objection string, err error) {
+	if reader, err := m.hiddenReader(ctx, e.Table); err != nil || reader != "" {
+		return fmt.Sprintf("pg_stat_statements hides the statements of %s, which it may harm: grant this role pg_read_all_stats", reader), err
+	}
 	sc, err := m.session.scopeOf(ctx, e.Table)
 	if err != nil {
 		return "", err
@@ -208,11 +232,16 @@ func (m *Manager) prepare(ctx context.Context, e *entry, c Candidate) (objection
 	m.OnWait("watching the application without " + e.Title + ",")
 	pace.Sleep(ctx, m.Watch/batches) // the server may still be busy with the copy, or with the last index
 	e.Before = newWindow()
-	if err := m.extend(ctx, e.Before, sc); err != nil || e.Before.hasTraffic() {
+	if err := m.extend(ctx, e.Before, sc); err != nil {
 		return "", err
 	}
-	m.isIncomplete = true
-	return fmt.Sprintf("too little traffic to judge it: no statement on the table ran %d times, spread over %v; raise --watch", minCalls, m.Watch), nil
+	if !e.Before.hasTraffic() {
+		return fmt.Sprintf("too little traffic to judge it: no statement on the table ran %d times, spread over %v; raise --watch", minCalls, m.Watch), nil
+	}
+	if sessions, err := m.session.oldTransactions(ctx, leaves, max(m.Watch, m.minOldTransaction)); err != nil || sessions != "" {
+		return "its build is put off, as it would wait for " + sessions, err
+	}
+	return "", m.session.checkFitnessAnew(ctx)
 }
 
 // newPart gives an index a name that no migration of the user will choose.

@@ -70,7 +70,7 @@ func startPhantomDB(t *testing.T) string {
 	require.NoError(t, err)
 	go func() { _ = sql.Serve(listener) }() // it ends with Shutdown
 	t.Cleanup(func() { require.NoError(t, sql.Shutdown(context.Background())) })
-	return "postgres://root@" + listener.Addr().String() + "/root"
+	return "postgres://root@" + listener.Addr().String() + "/phantom"
 }
 
 // reset begins a new record.
@@ -217,7 +217,7 @@ func TestKillAtEachStep(t *testing.T) {
 					break
 				}
 			}
-			require.GreaterOrEqual(s, kills, 10)
+			require.GreaterOrEqual(s, kills, 6)
 		}
 		require.Len(s, s.column("select 1 from pg_class where relname = 'users_own'"), 1)
 	})
@@ -386,7 +386,8 @@ func TestStatementsThatReachATable(t *testing.T) {
 			alter table orders add foreign key (customer) references customers not valid; create view open as select * from orders;
 			create function total(c int) returns bigint language sql as 'select count(*) from open where customer = c';
 			create function tally() returns trigger language plpgsql as 'begin perform total(1); return new; end';
-			create trigger tally before insert on carts for each row execute function tally()`)
+			create trigger tally before insert on carts for each row execute function tally();
+			create function spent(c int) returns bigint language sql return (select count(*) from orders where customer = c)`)
 		m := s.open()
 		defer m.Close(s.Context())
 		sc, err := m.session.scopeOf(s.Context(), "public.orders")
@@ -397,7 +398,7 @@ func TestStatementsThatReachATable(t *testing.T) {
 		}{
 			search: {reader, true}, lookup: {reader, false}, `/* web */ UPDATE "orders" SET n = $1 WHERE id = $2`: {writer, false},
 			"insert into orders (id, customer) values ($1, $2)": {writer, false}, "select total($1)": {reader, true}, "select * from open": {reader, true},
-			"insert into carts values ($1)": {reader, true}, "delete from customers where id = $1": {reader, true},
+			"select spent($1)": {reader, true}, "insert into carts values ($1)": {reader, true}, "delete from customers where id = $1": {reader, true},
 			"select * from customers": {otherReader, false}, "delete from orders_old": {otherWriter, false}, "END": {committer, false},
 			"create index on orders (customer)": {bystander, false}, "select * from pg_locks": {bystander, false},
 		} {

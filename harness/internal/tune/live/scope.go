@@ -34,9 +34,16 @@ type scope struct {
 	own, indirect, onWrite []string
 }
 
-// referencesQuery returns each object with a text that names what it uses, and whether only a write follows it.
-const referencesQuery = `select relname::text, pg_get_viewdef(oid), false from pg_class where relkind = 'v' and oid >= 16384
-	union all select proname::text, pg_get_functiondef(oid), false from pg_proc where oid >= 16384 and prokind in ('f', 'p')
+// referencesQuery returns each object with a text that names what it uses, and whether only a write follows it. It locks no table, as printing
+// a definition would. So views and bodies with BEGIN ATOMIC get their names from pg_depend, and such a body counts as a write if it may be one.
+const referencesQuery = `with named as (select 'pg_class'::regclass::oid as class, oid, relname::text as name from pg_class where oid >= 16384
+		union all select 'pg_proc'::regclass::oid, oid, proname::text from pg_proc where oid >= 16384),
+	uses as (select classid, objid, name from pg_depend join named on class = refclassid and named.oid = refobjid)
+	select relname::text, name, false from pg_class c join pg_rewrite r on ev_class = c.oid
+		join uses on classid = 'pg_rewrite'::regclass and objid = r.oid where relkind = 'v'
+	union all select proname::text, case when provolatile = 'v' then 'delete from ' else '' end || name, false from pg_proc p
+		join uses on classid = 'pg_proc'::regclass and objid = p.oid
+	union all select proname::text, prosrc, false from pg_proc where oid >= 16384 and prokind in ('f', 'p')
 		and prolang not in (select oid from pg_language where lanname in ('c', 'internal'))
 	union all select relname::text, proname::text, true from pg_trigger join pg_class c on c.oid = tgrelid join pg_proc p on p.oid = tgfoid where not tgisinternal
 	union all select parent.relname::text, child.relname::text, true from pg_constraint
@@ -45,10 +52,14 @@ const referencesQuery = `select relname::text, pg_get_viewdef(oid), false from p
 		join pg_class parent on parent.oid = inhparent join pg_class child on child.oid = inhrelid`
 
 func (s *session) scopeOf(ctx context.Context, table string) (*scope, error) {
-	own, err := sqlrows.Column(ctx, s.conn, `select lower(relname) from pg_class
+	members, err := sqlrows.QueryYielding(ctx, s.conn, `select lower(relname) from pg_class
 		where oid = to_regclass($1) or oid in (select relid from pg_partition_tree(to_regclass($1)))`, []byte(table))
 	if err != nil {
 		return nil, err
+	}
+	var own []string
+	for _, r := range members {
+		own = append(own, r[0])
 	}
 	references, err := sqlrows.Query(ctx, s.conn, referencesQuery)
 	sc := &scope{own: own}

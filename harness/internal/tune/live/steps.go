@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
@@ -47,13 +48,16 @@ func (m *Manager) log(e *entry, text string) error {
 	return nil
 }
 
-// run records a statement, and then runs it.
-func (m *Manager) run(ctx context.Context, e *entry, sql string) error {
-	if err := m.log(e, sql); err != nil {
+// run records statements, and then runs them.
+func (m *Manager) run(ctx context.Context, e *entry, statements ...string) error {
+	if err := m.log(e, strings.Join(statements, "; ")); err != nil {
 		return err
 	}
 	m.OnWait(string(e.State) + " " + e.Title + ",")
-	return m.session.withPath(ctx, e.SearchPath, func() error { return m.session.alter(ctx, sql) })
+	onWait := func(sessions string) {
+		m.OnStep(e.Title, Step{Time: time.Now(), State: e.State, Text: "it waits for " + sessions})
+	}
+	return m.session.withPath(ctx, e.SearchPath, func() error { return m.session.alter(ctx, statements, onWait) })
 }
 
 // retry calls step again if it has given way.
@@ -107,12 +111,9 @@ func (m *Manager) buildPart(ctx context.Context, e *entry, p *part) error {
 		err = cmp.Or(m.run(ctx, e, "DROP INDEX CONCURRENTLY IF EXISTS "+p.qualifiedName()), errGone)
 	}
 	if errors.Is(err, errGone) {
-		err = m.run(ctx, e, fmt.Sprintf("CREATE INDEX CONCURRENTLY %s ON %s", p.Name, p.On))
+		err = m.run(ctx, e, fmt.Sprintf("CREATE INDEX CONCURRENTLY %s ON %s", p.Name, p.On), fmt.Sprintf("COMMENT ON INDEX %s IS '%s'", p.qualifiedName(), mark(p.Name)))
 	}
 	if err != nil {
-		return err
-	}
-	if err := m.run(ctx, e, fmt.Sprintf("COMMENT ON INDEX %s IS '%s'", p.qualifiedName(), mark(p.Name))); err != nil {
 		return err
 	}
 	x, err = m.lookUp(ctx, p)

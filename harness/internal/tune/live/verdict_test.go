@@ -7,8 +7,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
 )
 
 // A stream is the traffic of a statement: its calls per batch, and their mean milliseconds.
@@ -105,14 +103,8 @@ func TestFallenCountersAreNoCalls(t *testing.T) {
 	}
 }
 
-func TestIndexesThatCanFailAWriteAreRefused(t *testing.T) {
-	for key, isSafe := range map[string]bool{
-		`customer DESC`: true, `"a - b"`: true, `(lower((mail)::text)) text_pattern_ops`: true, `((data ->> 'a / b'::text))`: true, `((created)::date)`: true,
-		`(((data ->> 'n'::text))::integer)`: false, `((total / items))`: false, `(my_function(a))`: false, `("F"(a))`: false,
-	} {
-		c := Candidate{Fix: diagnosis.Fix{Indexes: []diagnosis.Index{{Keys: []string{key}, Where: "(state = 'new'::mood) AND (n > 0)"}}}}
-		require.Equal(t, isSafe, c.hazard() == "", key)
+func TestVersionsThatCorruptIndexesAreRefused(t *testing.T) {
+	for number, isRefused := range map[string]bool{"140000": true, "140003": true, "140004": false, "150002": false, "180000": false} {
+		require.Equal(t, isRefused, checkVersion(number) != nil, number)
 	}
-	require.NotEmpty(t, (&Candidate{KeyBytes: 2000}).hazard())
-	require.NotEmpty(t, (&Candidate{Fix: diagnosis.Fix{Indexes: []diagnosis.Index{{Extension: "pg_trgm"}}}}).hazard())
 }
