@@ -34,8 +34,9 @@ type testCluster struct {
 	net   *network
 	disks []*disk
 	nodes []*phantomdb.Node
-	txns  *txn.Client // of the first node, for preparations that SQL cannot do
-	tries int         // of operations whose round trips are counted
+	wall  func() time.Time // of all nodes
+	txns  *txn.Client      // of the first node, for preparations that SQL cannot do
+	tries int              // of operations whose round trips are counted
 	// moreCounters are counted in addition to those of all paths.
 	moreCounters map[string]func() int64
 }
@@ -46,7 +47,10 @@ func startCluster(t testing.TB, nodes int) *testCluster {
 }
 
 func startClusterWith(t testing.TB, nodes int, o phantomdb.Options) *testCluster {
-	c := &testCluster{t: t, net: &network{listeners: map[string]*listener{}}}
+	c := &testCluster{t: t, net: &network{listeners: map[string]*listener{}}, wall: time.Now}
+	if o.Wall != nil {
+		c.wall = o.Wall
+	}
 	t.Cleanup(sockets.Replace(c.net))
 	for range nodes {
 		c.startNode(o)

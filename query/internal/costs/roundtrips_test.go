@@ -234,7 +234,8 @@ func (c *testCluster) drive(clients []*client, requests ...exchange) (hops int) 
 		if hasMoved {
 			continue
 		}
-		time.Sleep(time.Microsecond) // of virtual time, or a timestamp would arrive ahead of the clock, and cost a proposal
+		// Virtual time catches up with the wall clock. A timestamp that is ahead of either would cost a proposal or an announcement.
+		time.Sleep(max(time.Microsecond, time.Until(c.wall())))
 		if synctest.Wait(); c.net.deliverAll() {
 			hops++
 		} else { // a node waits for a timer

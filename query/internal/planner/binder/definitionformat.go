@@ -90,7 +90,9 @@ func (c *formatChecker) rel(r plan.Rel, sql string) {
 	switch r := r.(type) {
 	case *plan.Aggregate:
 		for i := range r.Aggs {
-			c.aggregate(r.Aggs[i].Func, sql)
+			if !plan.IsAnyValue(&r.Aggs[i]) { // older nodes group by the column instead
+				c.aggregate(r.Aggs[i].Func, sql)
+			}
 		}
 	case *plan.Window:
 		for _, w := range r.Funcs {
