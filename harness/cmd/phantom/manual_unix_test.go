@@ -235,6 +235,9 @@ func (o *operator) backUp() {
 	o.run(o.script(1, "backup.md", "Restore one table or database", "sh")[0])
 	o.sql(1, o.script(1, "backup.md", "Restore one table or database", "sql")[0])
 	require.Equal(o.t, "100 5050", o.sql(3, ordersDigest))
+	o.sql(1, "drop table orders")
+	o.run(o.script(1, "backup.md", "Restore one table or database", "sh")[1])
+	require.Equal(o.t, "100", o.sql(2, "set role app; select count(*) from orders"))
 }
 
 // runCronJob runs the container of the last object in kubernetes.yaml.
