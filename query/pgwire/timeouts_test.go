@@ -89,6 +89,9 @@ func TestEveryMessageOfAStatementCanBeEnded(t *testing.T) {
 		{"copy waits for a key", near, copyIn("keyed", "1\n"), true},
 		{"copy waits for a parent", near, copyIn("child", "1\n"), true},
 		{"load waits for a key", near, copyIn("empty", many.String()), true},
+		{"upsert waits for a key", near, simple("insert into keyed values (1) on conflict do nothing"), true},
+		{"forwarded upsert waits for a key", far, simple("insert into keyed values (7), (1) on conflict do nothing"), true},
+		{"serializable upsert waits for a key", near, simple("begin isolation level serializable; insert into keyed values (1) on conflict do nothing; commit"), true},
 		{"change of roles waits", near, simple("create role second"), true},
 		{"copy waits for its client", near, append(simple("copy keyed from stdin"), data("5\n")), false},
 	}

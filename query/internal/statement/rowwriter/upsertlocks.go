@@ -31,14 +31,22 @@ type proposedRow struct {
 	exists   bool // an arbiter has a value in the snapshot
 }
 
-// BeginUpsertLocks returns nil unless the upsert locks: at READ COMMITTED, and for DO UPDATE under lock_timeout. arbiters
+// BeginUpsertLocks returns nil unless the upsert locks: at READ COMMITTED, and under lock_timeout. arbiters
 // are the indexes of the entries that can conflict. The rows include the values that indexes compute: see WithComputed.
 func (d *WriteBuffer) BeginUpsertLocks(ctx context.Context, t *catalog.Table, arbiters []int, rows [][]value.Value, updates bool) (*UpsertLocks, error) {
-	if d.locks = !d.OmitsLocks && (d.Tx.PerStatement() || lockwait.HasTimeout(ctx) && updates); !d.locks {
+	hasTimeout := lockwait.HasTimeout(ctx)
+	d.locks = !d.OmitsLocks && (d.Tx.PerStatement() || hasTimeout)
+	if !d.locks && !hasTimeout {
 		return nil, nil
 	}
 	l := &UpsertLocks{t: t, d: d, updates: updates, rows: proposedRows(t, arbiters, rows)}
 	var keys []string
+	if !d.locks {
+		for _, r := range l.rows {
+			keys = append(keys, r.keys...)
+		}
+		return nil, awaitInserters(ctx, d.Tx, t, keys, false)
+	}
 	others := false
 	for _, r := range l.rows {
 		keys, others = append(keys, r.keys[:r.arbiters]...), others || len(r.keys) > r.arbiters
@@ -55,9 +63,9 @@ func (d *WriteBuffer) BeginUpsertLocks(ctx context.Context, t *catalog.Table, ar
 		return nil, err
 	}
 	// An open transaction may be deleting a row that DO NOTHING would skip. The wait comes before the locks of later rows, which that
-	// transaction may need.
+	// transaction may need. Without a snapshot of its own, the statement waits at its end.
 	var taken []string
-	for i := 0; !updates && i < len(keys); i++ {
+	for i := 0; !updates && d.Tx.PerStatement() && i < len(keys); i++ {
 		if exists[i] {
 			taken = append(taken, keys[i])
 		}
