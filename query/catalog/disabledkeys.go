@@ -76,6 +76,44 @@ func (s *Schema) keepNewKeysOn(tx *txn.Tx, old, t *Table) (_ *Schema, err error)
 	return s, nil
 }
 
+// EnableKeysOn turns on both sides of the foreign keys that have one of some columns of a table. PostgreSQL creates a key anew when a
+// column changes its type.
+func (s *Schema) EnableKeysOn(tx *txn.Tx, t *Table, columns []int) (_ *Schema, err error) {
+	has := func(of []int) bool {
+		return slices.ContainsFunc(of, func(i int) bool { return slices.Contains(columns, i) })
+	}
+	keys := slices.DeleteFunc(s.ReferencesTo(t.QualifiedName()), func(r Referrer) bool { return !has(r.Referenced) })
+	for i, k := range t.ForeignKeys {
+		if has(k.Columns) {
+			keys = append(keys, Referrer{&t.ForeignKeys[i], t})
+		}
+	}
+	for _, r := range keys {
+		if s, err = s.enableSide(tx, r.From.QualifiedName(), KeySide{ID: r.ID}); err != nil {
+			return nil, err
+		}
+		to := s.Table(r.References)
+		for _, referenced := range append(s.Descendants(to), to) {
+			if s, err = s.enableSide(tx, referenced.QualifiedName(), r.ReferencedSide()); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return s, nil
+}
+
+// enableSide turns on a side of a foreign key in a table, if it is off.
+func (s *Schema) enableSide(tx *txn.Tx, table string, side KeySide) (*Schema, error) {
+	t := s.Table(table)
+	if !t.IsDisabled(side) {
+		return s, nil
+	}
+	c := t.Copy()
+	c.ForeignKeysOff = false
+	c.DisabledKeys = slices.DeleteFunc(s.KeySides(t, t), func(o KeySide) bool { return o == side || !t.IsDisabled(o) })
+	return s.Alter(tx, t, c)
+}
+
 // settleDisabledKeys gives t the form of its disabled keys that the cluster's format allows.
 func (s *Schema) settleDisabledKeys(tx *txn.Tx, old, t *Table) error {
 	disabled := t.DisabledKeys

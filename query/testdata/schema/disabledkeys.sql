@@ -58,3 +58,19 @@ alter table p1 disable trigger all;
 alter table p enable trigger all;
 insert into p values (11, 7, null);
 insert into p values (11, null, 7);
+
+-- A new type of a column creates its keys anew, on both sides.
+create table code (id varchar(5) primary key);
+create table item (code varchar(5) references code, shop int references shop, other int references shop);
+insert into code values ('a');
+insert into item values ('a', 4, null);
+alter table code disable trigger all;
+alter table shop disable trigger all;
+alter table item disable trigger all;
+alter table code alter id type varchar(9);
+insert into item (code) values ('z');
+delete from code;
+alter table item alter shop type bigint;
+insert into item (shop) values (7);
+delete from shop where id = 4;
+insert into item (other) values (7);

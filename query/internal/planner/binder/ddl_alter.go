@@ -40,6 +40,8 @@ type Alteration struct {
 	Revalidate []catalog.Referrer
 	// Cascaded are the foreign keys of other tables that CASCADE drops.
 	Cascaded []catalog.Referrer
+	// Retyped are the columns of ALTER COLUMN ... TYPE.
+	Retyped []int
 	// NotNull are the old columns in which existing rows must not have nulls.
 	NotNull []int
 	// Rewrites is true if all rows must be rewritten: see BindRows. NewKey is true if Table has a hidden row id that it did

@@ -2,6 +2,7 @@ package binder
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -307,6 +308,7 @@ func (b *ddlBinder) alterConstraint(a *Alteration, c *pgquery.Constraint) error 
 // them to a.Validate. Foreign keys of other tables that refer to these columns go to a.Revalidate instead.
 func (b *ddlBinder) revalidate(a *Alteration) error {
 	t := a.Table
+	a.Retyped = slices.Sorted(maps.Keys(b.rewrite.values))
 	retyped := func(columns []int) bool {
 		return slices.ContainsFunc(columns, func(i int) bool { return b.rewrite.values[i] != nil })
 	}

@@ -101,9 +101,14 @@ func (ch *Change) applyAlteration(ctx context.Context, tx *txn.Tx, schema *catal
 	}
 	old = schema.Table(old.QualifiedName())
 	if a.Rewrites || !slices.Equal(a.Table.Key, old.Key) { // outside a transaction block, moveRows adds a key
-		return ch.rewriteTable(ctx, tx, schema, old, a)
+		schema, err = ch.rewriteTable(ctx, tx, schema, old, a)
+	} else {
+		schema, err = ch.alterInPlace(ctx, tx, schema, old, a)
 	}
-	return ch.alterInPlace(ctx, tx, schema, old, a)
+	if err != nil || a.Retyped == nil {
+		return schema, err
+	}
+	return schema.EnableKeysOn(tx, schema.Table(old.QualifiedName()), a.Retyped)
 }
 
 // permitAlteration returns an error if the role, the cluster's format or the transaction's pending checks forbid an alteration.
