@@ -205,3 +205,5 @@ refresh materialized view rs_plain;
 select * from rs_distinct order by a;
 select * from rs_plain order by a;
 reset search_path;
+drop table rs_last;
+drop schema rs_app, rs_other, rs_own cascade;
