@@ -112,6 +112,14 @@ func (st *statement) splitWith(c *compiled, lifted, cached bool) (*withParts, er
 	w.with, *clause = *clause, nil
 	read := w.readBy(w.main, len(w.with.Ctes))
 	w.findShared(c.schema, read)
+	if slices.ContainsFunc(read, w.isWaiting) { // these run before the statement, and their policies must see the settings that it chooses
+		for _, i := range read {
+			if q := w.query(i); q.GetSelectStmt() != nil && !w.with.Recursive && setsConfig(c.schema, q) {
+				w.shared[i] = true
+				w.add(append(w.readBy(q, i), i))
+			}
+		}
+	}
 	w.add(read)
 	*clause, w.beforeMain = w.only(read), len(w.queries)
 	for i := len(w.with.Ctes) - 1; i >= 0; i-- {
@@ -175,6 +183,18 @@ func mayVary(schema *catalog.Schema, query *pgquery.Node) (varies bool) {
 		return !varies
 	})
 	return varies
+}
+
+// setsConfig reports whether a query calls set_config, or a function that may.
+func setsConfig(schema *catalog.Schema, query *pgquery.Node) (found bool) {
+	parse.Walk(query.ProtoReflect(), func(n any) bool {
+		if call, ok := n.(*pgquery.FuncCall); ok {
+			namespace, name := parse.QualifiedName(call.Funcname)
+			found = found || name == function.SetConfig || slices.ContainsFunc(schema.VisibleFunctions(namespace, name), schema.MaySetConfig)
+		}
+		return !found
+	})
+	return found
 }
 
 // readBy returns the positions of the first count queries that a statement refers to, also through others, in ascending order.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
 // Sessions share plans, and each sees its own session information.
@@ -71,5 +72,17 @@ func TestSettingsOfDumps(t *testing.T) {
 			{"show check_function_bodies", []string{"off"}}, {"show synchronous_commit", []string{"off"}}, {"show default_tablespace", []string{""}},
 			{"set xmloption = maybe", []string{"!22023"}}, {"set default_tablespace = fast", []string{"!22023"}},
 		})
+	})
+}
+
+// These operators begin with their right side, which would see the setting of the statement before.
+func TestSetConfigBesideUnorderedSideIsRefused(t *testing.T) {
+	const chosen, tenant = "(select set_config('app.tenant', '2', true))", "(select current_setting('app.tenant'))"
+	sqltest.PlayAlone(t, []step{
+		{"set app.tenant = 1", nil},
+		{"select from " + chosen + " a full join " + tenant + " b on true", []string{"!0A000"}},
+		{chosen + " except " + tenant, []string{"!0A000"}},
+		{"select both_sides.* from " + chosen + " a, (select '2' intersect " + tenant + ") both_sides", []string{"2"}},
+		{chosen + " intersect select '2'", []string{"2"}},
 	})
 }

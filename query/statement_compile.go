@@ -236,7 +236,9 @@ func (st *statement) optimizeForRow(ctx context.Context, q *plan.Query) (*planne
 // optimizeForSession is optimizeQuery with the session's settings. It rewrites q for the session's text style.
 func (st *statement) optimizeForSession(ctx context.Context, q *plan.Query, args []value.Value) (*plannedQuery, error) {
 	now := st.session.settings.Now()
-	settings.FollowChanges(q)
+	if err := settings.FollowChanges(q); err != nil {
+		return nil, err
+	}
 	if style := now.TextStyle(); style != (settings.TextStyle{}) {
 		q.Rel = style.Apply(q.Rel)
 	}

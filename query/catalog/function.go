@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/base/routine"
 	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
@@ -140,6 +141,25 @@ func (f *Function) ComputesAs(o *Function) bool {
 		slices.EqualFunc(f.Args, o.Args, func(a, b Argument) bool {
 			return a.Name == b.Name && storedsql.WithoutPins(a.Default) == storedsql.WithoutPins(b.Default)
 		})
+}
+
+// MaySetConfig reports whether a function, or one that it may call, calls set_config. PostgreSQL lets a stable function do that. It
+// judges by the words of the bodies, and so errs towards true.
+func (s *Schema) MaySetConfig(f *Function) bool {
+	reached := []*Function{f}
+	for i := 0; i < len(reached); i++ {
+		for word := range storedsql.Words(reached[i].Body) {
+			if strings.EqualFold(word, function.SetConfig) {
+				return true
+			}
+			for _, callee := range slices.Concat(s.Overloads(word), s.Overloads(strings.ToLower(word))) {
+				if !slices.Contains(reached, callee) {
+					reached = append(reached, callee)
+				}
+			}
+		}
+	}
+	return false
 }
 
 // ResolvesAlike reports whether the names in the bodies of two versions of a function, under their own InlinePath, can mean the same

@@ -240,7 +240,7 @@ func (c *rowCompiler) values(v *plan.Values, need needs) *rowOp {
 	}
 	rows := make([][]rowAssignment, len(v.Rows))
 	for column, id := range v.Columns {
-		if !need[id] && !slices.ContainsFunc(v.Rows, func(row []*plan.Expr) bool { return plan.IsVolatile(row[column]) }) {
+		if !need[id] && !v.IsVolatileColumn(column) {
 			continue
 		}
 		slot := c.addSlots(1)

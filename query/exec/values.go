@@ -19,7 +19,7 @@ type valuesCell struct {
 func (c *compiler) values(v *plan.Values, need needs) (operator, layout, error) {
 	l, columns := layout{}, []int{}
 	for i, id := range v.Columns {
-		if need[id] {
+		if need[id] || v.IsVolatileColumn(i) {
 			k := value.Type{}
 			if len(v.Rows) > 0 {
 				k = v.Rows[0][i].Type

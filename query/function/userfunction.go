@@ -24,6 +24,8 @@ type UserCall struct {
 	Rows bool
 	// Stable says that the function is declared STABLE or IMMUTABLE, so that a call whose result is not used can be left out.
 	Stable bool
+	// SetsConfig says that its body, or that of a function in it, names set_config.
+	SetsConfig bool
 	// FormerTypes says that the body must compute by the rules of format 3: see catalog.Table.WholeTypes.
 	FormerTypes bool
 	// Immutable says that its result depends only on its arguments.

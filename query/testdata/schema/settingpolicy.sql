@@ -114,6 +114,25 @@ select body from notes where (select choose(2)) is not null;
 select (select body from notes where id = length(s)) from choose(2) s;
 with c as (select choose(2)) update notes set body = body from c returning body;
 
+-- A stable function may choose the tenant too, also through another one.
+reset role;
+create function stable_choice(t int) returns text stable language sql as $$ select set_config('app.tenant', t::text, true) $$;
+create function log_in(t int) returns text stable language plpgsql as $$ begin return Stable_Choice(t); end $$;
+alter policy own on notes using (tenant = tenant_id());
+set role settingpolicy_app;
+select body from stable_choice(2) left join notes on true;
+select body from log_in(2) left join notes on true;
+select body from notes where log_in(2) is not null;
+select body from notes where (select log_in(2)) is not null;
+with c as materialized (select log_in(2)) select body from c left join notes on true;
+select body from (values (set_config('app.tenant', '2', true))) v left join notes on true;
+with c as (select set_config('app.tenant', '2', true)), u as (update notes set body = body returning body) select body from c left join u on true;
+select t, (select min(body) from notes where s is not null) from generate_series(1, 3) t, set_config('app.tenant', t::text, true) s order by t desc;
+select t, tenant_id() from generate_series(1, 3) t, choose(t) s order by t desc;
+reset role;
+drop function log_in, stable_choice;
+set role settingpolicy_app;
+
 -- A plan that is kept, and settings that a statement before has chosen.
 prepare visit (text) as with c as (select set_config('app.tenant', $1, true)) select body from c left join notes on id = 1;
 execute visit ('2');

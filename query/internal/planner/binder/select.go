@@ -539,7 +539,7 @@ func (b *binder) project(rel plan.Rel, out []namedColumn, exprs []*plan.Expr, ke
 		e = b.unknownAsText(e)
 		out[i].typ = e.Type
 		// As in PostgreSQL, a function with an effect, such as nextval, is called in the order of the result. Any expression may read a setting.
-		if mayPostpone && (setsConfig || callsInOrder(e)) && !hasKey(keys, e) {
+		if mayPostpone && (setsConfig || (callsInOrder(e) && !plan.ReadsSettingsOfRow(e, rel))) && !hasKey(keys, e) {
 			passOn(p, plan.ExprColumns(e))
 			last.Columns, needsFinalProjection = append(last.Columns, plan.Computed{ID: out[i].id, Expr: e}), true
 			continue

@@ -245,6 +245,7 @@ func (b *binder) callExpr(c *userCall, rows bool) *plan.Expr {
 	b.procedures = true
 	call := &function.UserCall{Key: c.function.Key(), Parameters: c.parameters, Record: c.record, Packed: c.packed, Rows: rows}
 	call.Stable, call.Immutable = c.function.Volatility != "volatile", c.function.Volatility == "immutable" && !rows
+	call.SetsConfig = b.schema.MaySetConfig(c.function)
 	call.Once = call.Immutable && !slices.ContainsFunc(c.args, func(e *plan.Expr) bool { return !plan.IsStatementConstant(e) })
 	for _, column := range c.columns {
 		call.Columns = append(call.Columns, column.typ)

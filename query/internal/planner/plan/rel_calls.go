@@ -39,6 +39,8 @@ const (
 	CallsReaderPerRow
 	// CallsSetConfig is the CallsEffect set_config.
 	CallsSetConfig
+	// CallsSetter is a user-defined function that may call set_config, even if it is declared stable.
+	CallsSetter
 )
 
 // CallsOf returns the calls in an expression and its subqueries.
@@ -57,6 +59,9 @@ func CallsOf(e *Expr) (calls Calls) {
 			calls |= CallsEffect | CallsSetConfig
 		case e.Func.Volatile && !function.IsSize(e.Func.Name) && e.Func.Name != function.BlockingBackends: // these ask other nodes, for a batch
 			calls |= CallsEffect
+		}
+		if e.Func.User != nil && e.Func.User.SetsConfig {
+			calls |= CallsSetter
 		}
 	}
 	if e.Sub != nil {

@@ -1,8 +1,13 @@
 package plan
 
-import "slices"
+import (
+	"slices"
 
-// A statement can change a setting while it runs, by set_config or by any volatile user-defined function. What it reads afterwards must
+	"github.com/phantomdb/phantomdb/query/sqlstate"
+)
+
+// A statement can change a setting while it runs, by set_config, by a function that calls it, or by any volatile user-defined function.
+// What it reads afterwards must
 // see the new value: above all a policy, which would otherwise show the rows of the previous tenant. But the optimizer takes settings as
 // constant, and orders joins and subqueries freely. So before it runs,
 //
@@ -10,23 +15,25 @@ import "slices"
 //  2. a part of the plan that runs after a change computes its search values when it starts, and so keeps its keys and indexes;
 //  3. other expressions that follow a change read the settings for each row.
 
-// changesSettings are the calls that may change a setting.
-const changesSettings = CallsSetConfig | CallsWriter
+// ChangesSettings are the calls that may change a setting.
+const ChangesSettings = CallsSetConfig | CallsSetter | CallsWriter
 
 // A settingRewriter implements FollowSettingChanges.
 type settingRewriter struct {
 	query    *Query
 	current  func(*Expr) *Expr
 	compared ColumnSet // the columns in the conditions of the query
+	err      error
 }
 
 // FollowSettingChanges rewrites a bound query, so that its expressions see the settings that it has changed before them. current returns
 // an expression whose built-in functions read the settings at each call, and are therefore volatile. It must not descend into subqueries.
-func FollowSettingChanges(q *Query, current func(*Expr) *Expr) {
+func FollowSettingChanges(q *Query, current func(*Expr) *Expr) error {
 	w := &settingRewriter{query: q, current: current}
 	if w.countCalls(q.Rel) > 1 { // otherwise only the change itself depends on the session
 		q.Rel = w.rewrite(q.Rel, false)
 	}
+	return w.err
 }
 
 // countCalls counts the calls in a plan that may read or change a setting. It also fills w.compared.
@@ -55,13 +62,17 @@ func (w *settingRewriter) countCalls(r Rel) (n int) {
 func (w *settingRewriter) rewrite(r Rel, isAfter bool) Rel {
 	calls := CallsBelow(r)
 	switch {
-	case calls&changesSettings == 0 && isAfter:
+	case calls&ChangesSettings == 0 && isAfter:
 		return w.readAtStart(r)
-	case calls&changesSettings == 0:
+	case calls&ChangesSettings == 0:
 		return r
 	}
 	if first, rest := w.splitFirstChange(r); first != nil {
-		r = sequencedJoin(first, rest)
+		r = sequencedJoin(pinSetters(first), rest)
+	}
+	if name := w.unorderedOperator(r); name != "" {
+		w.err = sqlstate.New(sqlstate.FeatureNotSupported, "set_config on one side of %s is not supported if the other side depends on a setting", name).
+			With("", "Call set_config in an earlier statement, or in an item of FROM before a subquery with the "+name+".")
 	}
 	return rebuild(r, func(in Rel) Rel { return w.rewrite(in, isAfter || followsChange(r, in)) }, func(e *Expr) *Expr {
 		switch {
@@ -74,6 +85,46 @@ func (w *settingRewriter) rewrite(r Rel, isAfter bool) Rel {
 	})
 }
 
+// pinSetters marks the stable calls that set a setting as volatile, outside of conditions, so that they stay if nothing reads their result.
+func pinSetters(r Rel) Rel {
+	return rebuild(r, pinSetters, func(e *Expr) *Expr {
+		if hasCondition(r) {
+			return e
+		}
+		return mapStableCalls(e, func(call *Expr) { call.Func.Volatile = call.Func.Volatile || call.Func.User.SetsConfig })
+	})
+}
+
+// ReadsSettingsOfRow reports whether an expression without effects must be computed as its input returns each row, because that may change
+// a setting for the row.
+func ReadsSettingsOfRow(e *Expr, input Rel) bool {
+	return CallsOf(e)&effects == 0 && (CallsBelow(input)&CallsWriter != 0 || setsConfigBeforeRows(input))
+}
+
+// unorderedOperator returns the name of an operator that may begin with its right side, if that reads a setting which the left side changes.
+func (w *settingRewriter) unorderedOperator(r Rel) (name string) {
+	if j, ok := r.(*Join); ok && j.Kind == Full {
+		name = "FULL JOIN"
+	} else if s, ok := r.(*Set); ok && s.Kind != Union {
+		name = "INTERSECT or EXCEPT"
+	}
+	if name == "" {
+		return ""
+	}
+	left, right := r.Inputs()[0], r.Inputs()[1]
+	if !setsConfigBeforeRows(left) || w.countCalls(right) == 0 {
+		return ""
+	}
+	return name
+}
+
+// setsConfigBeforeRows reports whether a plan calls set_config other than by a stable function in a condition, as a policy does that caches
+// its tenant in a setting.
+func setsConfigBeforeRows(r Rel) bool {
+	calls := OwnCalls(r)
+	return calls&CallsSetConfig != 0 || (calls&CallsSetter != 0 && !hasCondition(r)) || slices.ContainsFunc(r.Inputs(), setsConfigBeforeRows)
+}
+
 // followsChange reports whether another input of r may change a setting before the input in starts.
 func followsChange(r, in Rel) bool {
 	inputs := r.Inputs()
@@ -82,7 +133,7 @@ func followsChange(r, in Rel) bool {
 		isInOrder = j.Lateral
 	}
 	if isInOrder {
-		return in != inputs[0] && CallsBelow(inputs[0])&changesSettings != 0
+		return in != inputs[0] && CallsBelow(inputs[0])&ChangesSettings != 0
 	}
 	return slices.ContainsFunc(inputs, func(other Rel) bool { return other != in && CallsBelow(other)&CallsSetConfig != 0 })
 }
@@ -152,7 +203,7 @@ func (w *settingRewriter) splitFirstChange(r Rel) (first, rest Rel) {
 	}
 	// With several rows the rest runs for each. That does not pay for a function that merely is volatile and has a join condition, for which
 	// PostgreSQL has no fixed order either.
-	first, rest = splitJoinInput(r, func(in Rel) bool { return CallsBelow(in)&CallsSetConfig != 0 || !OutputSet(in).Intersects(w.compared) })
+	first, rest = splitJoinInput(r, func(in Rel) bool { return setsConfigBeforeRows(in) || !OutputSet(in).Intersects(w.compared) })
 	if first == nil || Volatile(rest) || !Volatile(Map(rest, w.everywhere)) {
 		return nil, nil
 	}
@@ -174,7 +225,7 @@ func splitOneTimeChange(f *Filter) (first, rest Rel) {
 			once = append(once, c)
 		}
 	}
-	if !slices.ContainsFunc(once, func(c *Expr) bool { return CallsOf(c)&changesSettings != 0 }) {
+	if !slices.ContainsFunc(once, func(c *Expr) bool { return CallsOf(c)&ChangesSettings != 0 }) {
 		return nil, nil
 	}
 	return addFilter(singleRow(), once), addFilter(f.Input, others)
@@ -193,7 +244,7 @@ func splitJoinInput(r Rel, test func(in Rel) bool) (first, rest Rel) {
 		sides = append(sides, &c.Right)
 	}
 	for _, side := range sides {
-		if CallsBelow(*side)&changesSettings == 0 {
+		if CallsBelow(*side)&ChangesSettings == 0 {
 			continue
 		}
 		if first, rest = splitJoinInput(*side, test); first == nil && test(*side) {

@@ -180,11 +180,16 @@ func selectColumns(r Rel, ids []ID) Rel {
 	return p.mergeBelow()
 }
 
-// prune removes the columns that are not needed.
+// IsVolatileColumn reports whether a row has a volatile expression at a position, which must run even if nothing reads it.
+func (r *Values) IsVolatileColumn(i int) bool {
+	return slices.ContainsFunc(r.Rows, func(row []*Expr) bool { return IsVolatile(row[i]) })
+}
+
+// prune removes the columns that are not needed, unless they are volatile.
 func (r *Values) prune(need ColumnSet) Rel {
 	c := &Values{Rows: make([][]*Expr, len(r.Rows))}
 	for i, id := range r.Columns {
-		if need.Has(id) {
+		if need.Has(id) || r.IsVolatileColumn(i) {
 			c.Columns = append(c.Columns, id)
 			if r.Types != nil {
 				c.Types = append(c.Types, r.Types[i])

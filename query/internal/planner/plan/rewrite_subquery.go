@@ -6,7 +6,7 @@ import "github.com/phantomdb/phantomdb/query/value"
 // exactly one row becomes a comparison, and a scalar subquery without FROM becomes its expression. It modifies e.
 func (o *optimizer) subquery(e *Expr) *Expr {
 	if e.Op == Exists {
-		if list, ok := e.Sub.(*Project); ok && !o.secondPass && OwnCalls(list)&changesSettings != 0 {
+		if list, ok := e.Sub.(*Project); ok && !o.secondPass && OwnCalls(list)&ChangesSettings != 0 {
 			e.Sub = list.Input // as in PostgreSQL, the select list does not run, but the functions in FROM do
 		}
 		e.Sub = o.unnestAndPush(o.existsInput(o.simplify(e.Sub)), false)
@@ -55,7 +55,7 @@ func hasExactlyOneRow(r Rel) bool {
 func (o *optimizer) existsInput(r Rel) Rel {
 	switch r := r.(type) {
 	case *Project:
-		if OwnCalls(r)&changesSettings == 0 {
+		if OwnCalls(r)&ChangesSettings == 0 {
 			return o.existsInput(r.Input)
 		}
 	case *Sort:

@@ -15,9 +15,9 @@ import (
 
 // FollowChanges rewrites a bound query, so that the expressions that follow a change of settings, such as set_config, read them for
 // each row. It precedes TextStyle.Apply, which then only affects the other expressions, and literals.
-func FollowChanges(q *plan.Query) {
-	if plan.CallsBelow(q.Rel)&(plan.CallsSetConfig|plan.CallsWriter) == 0 {
-		return
+func FollowChanges(q *plan.Query) error {
+	if plan.CallsBelow(q.Rel)&plan.ChangesSettings == 0 {
+		return nil
 	}
 	facts, firstFact := q.Facts, len(q.Params)-len(q.Facts)+1
 	var follow func(e *plan.Expr) *plan.Expr
@@ -35,7 +35,7 @@ func FollowChanges(q *plan.Query) {
 		}
 		return inCurrentStyle(&c)
 	}
-	plan.FollowSettingChanges(q, follow)
+	return plan.FollowSettingChanges(q, follow)
 }
 
 // factsOfSettings are the facts that depend on the role or the search path.
