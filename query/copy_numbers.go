@@ -16,47 +16,47 @@ import (
 
 // copyNumbering is the state of a COPY that draws the numbers of many rows at once.
 type copyNumbering struct {
-	columns []serialColumn
-	values  []value.Value // of the collected rows, one after the other
-	lines   []int
-	bytes   int
+	calls  []*plan.Expr  // of nextval, which the defaults make for each row
+	values []value.Value // of the collected rows, one after the other
+	lines  []int
+	bytes  int
 }
 
-// A serialColumn is a column whose default is the next number of a sequence.
-type serialColumn struct {
-	index    int
-	sequence int64 // the OID
-	identity bool
-	numbers  []int64 // of the collected rows
-}
-
-// planNumbering moves the serial columns from c.defaults to c.numbering, unless a function or a trigger could tell the difference.
+// planNumbering sets c.numbering, unless a trigger or a volatile function could tell the difference.
 func (c *Copy) planNumbering() {
+	const tells = plan.CallsWriter | plan.CallsEffect
 	hasRowTriggers := func(t *catalog.Table) bool { return len(t.TriggersFor(catalog.Insert, true, true, nil)) > 0 }
-	if c.s.engine.runner.IsSingleNode() || c.callsFunctions || hasRowTriggers(c.table) || slices.ContainsFunc(c.schema.Descendants(c.table), hasRowTriggers) ||
-		(c.filter != nil && plan.CallsBelow(c.filter.Rel) != 0) {
+	if c.s.engine.runner.IsSingleNode() || hasRowTriggers(c.table) || slices.ContainsFunc(c.schema.Descendants(c.table), hasRowTriggers) ||
+		(c.filter != nil && plan.CallsBelow(c.filter.Rel)&tells != 0) {
 		return
 	}
-	var serials []serialColumn
-	var others []defaultColumn
+	var calls []*plan.Expr
 	for _, d := range c.defaults {
-		if d.query == nil || plan.CallsBelow(d.query.Rel) == 0 {
-			others = append(others, d)
+		if d.query == nil {
 			continue
 		}
-		call := plan.NextvalIn(plan.SoleExpression(d.query.Query))
-		if call == nil || call.Args[0].Op != plan.Constant || call.Args[0].Value.IsNull() || !c.table.Columns[d.index].Type.Kind.Integer() {
+		if plan.CallsBelow(d.query.Rel)&tells != 0 {
 			return
 		}
-		oid := call.Args[0].Value.Int()
-		if slices.ContainsFunc(serials, func(s serialColumn) bool { return s.sequence == oid }) {
-			return
-		}
-		serials = append(serials, serialColumn{index: d.index, sequence: oid, identity: call.Func == function.NextIdentity})
+		calls = appendNextvals(calls, plan.SoleExpression(d.query.Query))
 	}
-	if serials != nil {
-		c.defaults, c.numbering = others, &copyNumbering{columns: serials}
+	if calls != nil {
+		c.numbering = &copyNumbering{calls: calls}
 	}
+}
+
+// appendNextvals appends the calls of nextval for a constant sequence that each evaluation of an expression makes. e may be nil.
+func appendNextvals(calls []*plan.Expr, e *plan.Expr) []*plan.Expr {
+	if e == nil || !slices.Contains([]plan.Op{plan.Call, plan.Cast, plan.Assign, plan.Calculate, plan.Negate, plan.Let}, e.Op) {
+		return calls
+	}
+	if plan.NextvalIn(e) == e && e.Args[0].Op == plan.Constant && !e.Args[0].Value.IsNull() {
+		return append(calls, e)
+	}
+	for _, a := range e.Args {
+		calls = appendNextvals(calls, a)
+	}
+	return calls
 }
 
 // collect keeps a row until a batch is complete.
@@ -71,25 +71,20 @@ func (c *Copy) collect(ctx context.Context, row []value.Value, line int) error {
 }
 
 // addCollected draws the numbers of the collected rows, and adds these.
-func (c *Copy) addCollected(ctx context.Context) (err error) {
+func (c *Copy) addCollected(ctx context.Context) error {
 	n := c.numbering
 	if n == nil || len(n.lines) == 0 {
 		return nil
 	}
-	for i := range n.columns {
-		s := &n.columns[i]
-		if s.numbers, err = c.s.sequences.nextval(ctx, s.sequence, len(n.lines), s.identity); err != nil {
+	sequences := &c.s.sequences
+	defer func() { sequences.drawn = nil }() // an error leaves some
+	for _, call := range n.calls {
+		if err := sequences.drawAhead(ctx, call.Args[0].Value.Int(), len(n.lines), call.Func == function.NextIdentity); err != nil {
 			return err
 		}
 	}
 	for i, line := range n.lines {
-		values := c.nextRow(n.values[i*len(c.tableIndex):])
-		for _, s := range n.columns {
-			if values[s.index], err = value.Cast(value.NewInt(value.Int8, s.numbers[i]), c.table.Columns[s.index].Type); err != nil {
-				return err
-			}
-		}
-		if err := c.addRow(ctx, values, line); err != nil {
+		if err := c.addRow(ctx, c.nextRow(n.values[i*len(c.tableIndex):]), line); err != nil {
 			return err
 		}
 	}

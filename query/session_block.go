@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
+	"github.com/phantomdb/phantomdb/query/internal/state/sequence"
 	"github.com/phantomdb/phantomdb/query/internal/state/sqlerror"
 	"github.com/phantomdb/phantomdb/query/internal/statement/bulk"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -238,13 +239,13 @@ func (s *Session) rollbackToSavepoint(ctx context.Context, name string) error {
 
 // undoWrites undoes the writes since a savepoint, and releases the locks that the transaction has taken since.
 func (s *Session) undoWrites(ctx context.Context, p *savepoint) error {
-	if err := s.block.tx.RollbackTo(p.at); err != nil {
-		return err
-	}
 	if ctx.Err() != nil { // the statement that has failed was canceled
 		var cancel context.CancelFunc
 		ctx, cancel = runner.WithUndoTimeout(ctx)
 		defer cancel()
+	}
+	if err := sequence.KeepDrawn(ctx, s.block.tx, s.db.Root(), s.sequences.edited, func() error { return s.block.tx.RollbackTo(p.at) }); err != nil {
+		return err
 	}
 	_ = s.block.tx.ReleaseLocks(ctx, p.locks) // otherwise they end with the transaction
 	s.locks.RollbackTo(ctx, p.advisory)
@@ -257,6 +258,7 @@ func (s *Session) endTransaction(ctx context.Context) {
 	s.block.end(ctx)
 	s.holder.End(ctx)
 	s.endEdits()
+	s.sequences.edited = nil
 	s.settings.End()
 	s.cursors.EndTransaction()
 	s.locks.EndTransaction(ctx)

@@ -3,6 +3,7 @@ package query
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
@@ -19,12 +20,40 @@ import (
 // sessionSequences implements the sequence functions for a session.
 type sessionSequences struct {
 	session *Session
-	history sequence.History // for currval and lastval
+	history sequence.History         // for currval and lastval
+	drawn   map[sequenceCall][]int64 // see drawAhead
+	// edited are those from which the open transaction has drawn after DDL, which may have created or reset them.
+	edited []*catalog.Sequence
+}
+
+// A sequenceCall has the arguments of nextval on which its privileges depend.
+type sequenceCall struct {
+	oid      int64
+	identity bool
+}
+
+// drawAhead draws the numbers of the next n calls of nextval at once. The caller must make these calls, and then clear ss.drawn.
+func (ss *sessionSequences) drawAhead(ctx context.Context, oid int64, n int, identity bool) error {
+	drawn, call := ss.drawn, sequenceCall{oid, identity}
+	if drawn == nil {
+		drawn = map[sequenceCall][]int64{}
+	}
+	ss.drawn = nil
+	numbers, err := ss.nextval(ctx, oid, n, identity)
+	drawn[call] = append(drawn[call], numbers...)
+	ss.drawn = drawn
+	return err
 }
 
 // nextval returns the next n numbers of a sequence, and remembers the last for currval. The numbers for an identity column
 // need no privilege.
 func (ss *sessionSequences) nextval(ctx context.Context, oid int64, n int, identity bool) ([]int64, error) {
+	if call := (sequenceCall{oid, identity}); ss.drawn != nil && len(ss.drawn[call]) >= n {
+		numbers := ss.drawn[call]
+		ss.drawn[call] = numbers[n:]
+		ss.history.NoteNext(oid, numbers[n-1])
+		return numbers[:n:n], nil
+	}
 	q, err := ss.byOID(ctx, oid)
 	if err == nil && ss.session.isReadOnly() {
 		err = sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute nextval() in a read-only transaction")
@@ -37,6 +66,9 @@ func (ss *sessionSequences) nextval(ctx context.Context, oid int64, n int, ident
 	}
 	if err != nil {
 		return nil, err
+	}
+	if ss.session.overlay.IsEditing() && !slices.Contains(ss.edited, q) {
+		ss.edited = append(ss.edited, q)
 	}
 	return ss.drawNumbers(ctx, oid, q, n)
 }

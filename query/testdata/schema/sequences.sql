@@ -155,3 +155,21 @@ begin;
 create sequence cycling maxvalue 2 cycle;
 select nextval('cycling') from generate_series(1, 5);
 rollback;
+-- ROLLBACK TO returns no numbers, also of a sequence that the transaction has created. It undoes a restart.
+begin;
+create table attempts (id serial, n int check (n > 0));
+savepoint first;
+insert into attempts (n) values (1) returning id;
+rollback to first;
+insert into attempts (n) values (0);
+rollback to first;
+insert into attempts (n) values (1) returning id;
+savepoint second;
+alter sequence attempts_id_seq restart 100;
+insert into attempts (n) values (1) returning id;
+rollback to second;
+insert into attempts (n) values (1) returning id;
+-- A call in VALUES runs even if nothing reads its column.
+select count(*) from (values (nextval('attempts_id_seq')), (nextval('attempts_id_seq'))) v;
+select nextval('attempts_id_seq');
+rollback;

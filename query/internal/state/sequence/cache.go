@@ -341,6 +341,9 @@ func reserveAfter(tx *txn.Tx, root *catalog.Root, q *catalog.Sequence, state cat
 			if r.next = q.Min; q.Increment < 0 {
 				r.next = q.Max
 			}
+			if q.IsOrdered() { // or a former leaseholder could find the state again that its block has written
+				state.Resets++
+			}
 		} else {
 			r.next += q.Increment
 		}
@@ -524,6 +527,32 @@ func (c *Cache) unreserve(ctx context.Context, root *catalog.Root, q *catalog.Se
 // NewCache returns an empty cache. known returns the keys of the sequences that exist, as far as the node knows.
 func NewCache(r *runner.Runner, known func() map[string]bool) *Cache {
 	return &Cache{runner: r, known: known, renewals: make(chan renewal), blocks: map[string]*block{}, loans: map[uint64]*Loan{}}
+}
+
+// KeepDrawn calls undo, which rolls tx back to a savepoint. The numbers that tx has drawn since from its own write of one of some sequences
+// stay consumed.
+func KeepDrawn(ctx context.Context, tx *txn.Tx, root *catalog.Root, list []*catalog.Sequence, undo func() error) error {
+	ownState := func(q *catalog.Sequence) (catalog.SequenceState, bool) {
+		if !hasWritten(tx, root.SequenceKey(q)) {
+			return catalog.SequenceState{}, false
+		}
+		state, err := root.SequenceState(ctx, tx, q, false) // fails if tx has dropped the sequence, or is aborted
+		return state, err == nil
+	}
+	drawn := map[*catalog.Sequence]catalog.SequenceState{}
+	for _, q := range list {
+		if state, ok := ownState(q); ok {
+			drawn[q] = state
+		}
+	}
+	err := undo()
+	for _, q := range list {
+		latest, isDrawn := drawn[q]
+		if state, ok := ownState(q); isDrawn && ok && state.Resets == latest.Resets && state != latest {
+			err = errors.Join(err, root.SetSequence(tx, q, latest))
+		}
+	}
+	return err
 }
 
 // hasWritten reports whether a transaction has created or reset the sequence with a key. tx may be nil.

@@ -157,11 +157,12 @@ func (ch *Change) returnUnusedNumbers(ctx context.Context) error {
 	return nil
 }
 
-// alteredSequences returns the sequence of ALTER SEQUENCE, or those of a table whose identity column ALTER TABLE changes.
+// alteredSequences returns the sequence of ALTER SEQUENCE, or those of a table in which ALTER TABLE may change an identity column.
 func (ch *Change) alteredSequences() []*catalog.Sequence {
 	alter, table := ch.node.GetAlterSeqStmt(), ch.node.GetAlterTableStmt()
 	changesIdentity := slices.ContainsFunc(table.GetCmds(), func(n *pgquery.Node) bool {
-		return n.GetAlterTableCmd().GetSubtype() == pgquery.AlterTableType_AT_SetIdentity
+		kind := n.GetAlterTableCmd().GetSubtype()
+		return kind == pgquery.AlterTableType_AT_SetIdentity || kind == pgquery.AlterTableType_AT_AlterColumnType
 	})
 	if alter == nil && !changesIdentity {
 		return nil
