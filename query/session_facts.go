@@ -20,8 +20,6 @@ import (
 // A Client describes the user and the connection of a session. A user without a role in the cluster acts as its first superuser.
 type Client struct {
 	User, Database string
-	// OrFirstDatabase makes Connect take the first database if Database does not exist. It is for a name that the user has not chosen.
-	OrFirstDatabase bool
 	// Listed are the users in the node's own list of users. A role with such a name cannot be dropped. It may be nil.
 	Listed UserList
 	// Backend is the number by which the client cancels statements of the session.
@@ -41,6 +39,8 @@ type Client struct {
 	Role uint32
 	// NeedsRole makes Connect refuse a User without a role, instead of taking it for the first superuser.
 	NeedsRole bool
+	// OrFirstDatabase makes Connect take the first database if Database does not exist. It is for a name that the user has not chosen.
+	OrFirstDatabase bool
 }
 
 // A UserList is a set of user names.

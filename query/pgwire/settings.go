@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -26,15 +25,17 @@ type startupSetting struct{ name, text string }
 // applyStartupSettings applies the settings of the startup message, and reports the resulting ones. One that cannot be applied ends the
 // connection, because the client relies on it.
 func (c *conn) applyStartupSettings(parameters map[string]string) error {
-	list, err := parseOptions(parameters["options"])
+	list, err := appendOptions(make([]startupSetting, 0, 16), parameters["options"])
 	if err != nil {
 		return err
 	}
-	for _, name := range sorting.Keys(parameters) { // as in PostgreSQL, a parameter overrides an option
+	options := len(list)
+	for name, text := range parameters { // as in PostgreSQL, a parameter overrides an option
 		if !slices.Contains([]string{"user", "database", "replication", "options"}, name) {
-			list = append(list, startupSetting{name, parameters[name]})
+			list = append(list, startupSetting{name, text})
 		}
 	}
+	slices.SortFunc(list[options:], func(a, b startupSetting) int { return strings.Compare(a.name, b.name) })
 	for _, s := range list {
 		err := c.session.SetInitial(s.name, s.text)
 		if known, ok := errors.AsType[*sqlstate.Error](err); ok {
@@ -53,8 +54,8 @@ var (
 	escapedCharacter = regexp.MustCompile(`(?s)\\(.)`)
 )
 
-// parseOptions parses the parameter "options", such as "-c name=value --name=value". It refuses the other switches of PostgreSQL's server.
-func parseOptions(text string) (list []startupSetting, err error) {
+// appendOptions parses the parameter "options", such as "-c name=value --name=value". It refuses the other switches of PostgreSQL's server.
+func appendOptions(list []startupSetting, text string) ([]startupSetting, error) {
 	words := optionWord.FindAllString(text, -1)
 	for i := 0; i < len(words); i++ {
 		word := words[i]

@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"path/filepath"
 	"regexp"
@@ -64,6 +65,10 @@ func fileSurface(in, name string, file *ast.File) (list []string) {
 				if kind, text := call(n); kind == "route" && !test {
 					list = append(list, "route "+text)
 				}
+			case *ast.CompositeLit:
+				if !test {
+					list = append(list, routesOfTable(n)...)
+				}
 			case *ast.BasicLit:
 				if text := literal(n); variable.MatchString(text) && !strings.HasPrefix(text, "PHANTOMDB_TEST_") {
 					list = append(list, "variable "+text)
@@ -71,6 +76,19 @@ func fileSurface(in, name string, file *ast.File) (list []string) {
 			}
 			return true
 		})
+	}
+	return list
+}
+
+// routesOfTable returns the keys of a literal of type map[string]http.Handler.
+func routesOfTable(table *ast.CompositeLit) (list []string) {
+	if table.Type == nil || types.ExprString(table.Type) != "map[string]http.Handler" {
+		return nil
+	}
+	for _, e := range table.Elts {
+		if pair, ok := e.(*ast.KeyValueExpr); ok {
+			list = append(list, "route "+literal(pair.Key))
+		}
 	}
 	return list
 }

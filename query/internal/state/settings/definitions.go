@@ -165,13 +165,13 @@ func synonyms(list ...string) rule {
 // oneOf returns a rule that accepts any of the given strings, ignoring case. on and off have the spellings of a Boolean.
 func oneOf(list ...string) rule {
 	return rule{kind: "enum", values: list, check: func(text string) (string, bool) {
-		onOff, isBool := ParseOnOff(text)
 		for _, s := range list {
-			if strings.EqualFold(s, text) || (isBool && s == onOff) {
+			if strings.EqualFold(s, text) {
 				return s, true
 			}
 		}
-		return "", false
+		onOff, isBool := ParseOnOff(text)
+		return onOff, isBool && slices.Contains(list, onOff)
 	}}
 }
 
