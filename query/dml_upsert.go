@@ -280,7 +280,7 @@ func (u *upsert) store(ctx context.Context, b *rowBatch) (err error) {
 		if next, err = d.PrepareUpdatedRow(ctx, t, old, row[n:2*n:2*n]); err != nil {
 			return err
 		}
-		if err := rowwriter.LockBackfilled(ctx, d.Tx, t, before, [][]value.Value{next}, u.w.st.session.block.isRepeatableRead()); err != nil {
+		if err := rowwriter.LockBackfilled(ctx, d.Tx, t, before, [][]value.Value{next}); err != nil {
 			return err
 		}
 	}

@@ -299,7 +299,7 @@ func (w *writer) store(ctx context.Context, c *binder.Change, rows *rowwriter.Ch
 	}
 	n := 0
 	err := ahead.whileLockingParents(ctx, c, rows, func() error {
-		store, err := w.st.session.engine.rows.OpenStore(ctx, w.tx, c, rows, w.st.session.block.isRepeatableRead())
+		store, err := w.st.session.engine.rows.OpenStore(ctx, w.tx, c, rows)
 		if err != nil {
 			return err
 		}

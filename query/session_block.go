@@ -121,10 +121,6 @@ func (b *transactionBlock) isFailed() bool {
 // isExplicit reports whether the block is open and not implicit, as savepoints and AND CHAIN require.
 func (b *transactionBlock) isExplicit() bool { return b.tx != nil && !b.isImplicit() }
 
-func (b *transactionBlock) isRepeatableRead() bool {
-	return b.tx != nil && b.mode.isolation == "repeatable read"
-}
-
 // isLost reports whether the transaction block has failed without a savepoint to return to.
 func (b *transactionBlock) isLost() bool { return b.isFailed() && len(b.savepoints) == 0 }
 

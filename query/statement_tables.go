@@ -207,9 +207,9 @@ func (st *statement) useLate(ctx context.Context, tx *txn.Tx, t *catalog.Table, 
 	if stale, err := s.useTable(ctx, tx, st.plannedAt, txn.ObjectLock{Key: t.LockKey(), Mode: lock.Add}); err != nil || (stale && tx.PerStatement()) {
 		return cmp.Or(err, txn.ErrStatementStale)
 	}
+	ignoreBackfills(tx, tables[:1])
 	if tx.PerStatement() {
 		tables = tables[:1]
-		ignoreBackfills(tx, tables)
 	}
 	leased := s.db.ExactSchema(tx)
 	if leased != nil && !slices.ContainsFunc(tables, func(t *catalog.Table) bool { return leased.Table(t.QualifiedName()) != t }) {
@@ -228,9 +228,7 @@ func (st *statement) holdDefinitions(tx *txn.Tx, p *compiled, from *schemaSource
 	case isQuery || tx.PerStatement() && !p.locks():
 		return nil
 	}
-	if tx.PerStatement() {
-		ignoreBackfills(tx, tables)
-	}
+	ignoreBackfills(tx, tables)
 	if tables = heldTables(tx, tables, p.written[:]); st.foreign != nil {
 		if tx.PerStatement() && p.change != nil { // otherwise its statement holds all related tables
 			return db.Root().HoldTablesSince(tx, tables, from.at)

@@ -221,7 +221,7 @@ func (t *Tx) commitOnce(ctx context.Context, writes []mvcc.Write, at hlc.Timesta
 	if w.Spans, w.FixedTimestamp, err = t.refreshRemoteReads(ctx, writes[0].Key, len(writes), at); err != nil {
 		return 0, err
 	}
-	if t.guarding || len(t.locks.guards)+len(t.reads.vouched.list) > 0 {
+	if t.guarding || t.exemptsBlindWrites() || len(t.locks.guards)+len(t.reads.vouched.list) > 0 {
 		if err := t.guardWrite(ctx, w); err != nil {
 			return 0, err
 		}

@@ -145,7 +145,7 @@ func (t *Tx) writeSince(w *mvcc.Write) hlc.Timestamp {
 		return t.at // a nested statement has locked a later version than this one has read
 	case guarded:
 		return g.since
-	case t.history != nil && slices.ContainsFunc(t.history.blind, func(sp meta.Span) bool { return sp.Contains(w.Key) }):
+	case t.isBlind(w.Key):
 		return protocol.Unguarded
 	case t.level == ReadCommitted:
 		return t.at
@@ -153,25 +153,38 @@ func (t *Tx) writeSince(w *mvcc.Write) hlc.Timestamp {
 	return protocol.Unguarded // MakeStrict was called; the read set says what must not have changed
 }
 
-// WriteBlindly lets later writes in [start, end) replace whatever others have written there since the snapshot, at ReadCommitted. It is
-// for keys that follow from another key which the transaction writes, as index entries do from their row.
+// WriteBlindly lets later writes in [start, end) replace whatever others have written there since the snapshot, at ReadCommitted and
+// Snapshot. It is for keys that follow from another key which the transaction writes, as index entries do from their row.
 func (t *Tx) WriteBlindly(start, end string) {
-	if span := (meta.Span{Start: start, End: end}); t.guarding && !slices.Contains(t.keepHistory().blind, span) {
+	checksWrites := t.guarding || (t.level == Snapshot && t.Format() >= meta.FormatReadCommitted)
+	if span := (meta.Span{Start: start, End: end}); checksWrites && !slices.Contains(t.keepHistory().blind, span) {
 		t.history.blind = append(t.history.blind, span)
 	}
 }
 
+func (t *Tx) isBlind(key string) bool {
+	return t.history != nil && slices.ContainsFunc(t.history.blind, func(sp meta.Span) bool { return sp.Contains(key) })
+}
+
+// exemptsBlindWrites reports whether the first committer wins, except at the keys of WriteBlindly.
+func (t *Tx) exemptsBlindWrites() bool {
+	return t.level == Snapshot && t.history != nil && len(t.history.blind) > 0 && t.reads.points.len()+len(t.reads.spans)+len(t.reads.uncommitted) > 0
+}
+
 // sinceOf returns, for each of the buffered writes, the timestamp since which no other transaction may have written
-// its key: see writeSince. It is nil if the transaction did not begin at ReadCommitted.
+// its key: see writeSince. It is nil if all keys have the same rule, that of the transaction's level.
 func (t *Tx) sinceOf(writes []mvcc.Write) []hlc.Timestamp {
-	if !t.guarding {
+	if !t.guarding && !t.exemptsBlindWrites() {
 		return nil
 	}
 	list := make([]hlc.Timestamp, len(writes))
 	for i := range writes {
 		list[i] = protocol.Unguarded
-		if at, ok := t.buffer.latest[writes[i].Key]; ok {
+		switch at, ok := t.buffer.latest[writes[i].Key]; {
+		case t.guarding && ok:
 			list[i] = t.buffer.since[at]
+		case !t.guarding && !t.isBlind(writes[i].Key):
+			list[i] = t.at
 		}
 	}
 	return list

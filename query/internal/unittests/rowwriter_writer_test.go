@@ -44,7 +44,7 @@ func (f writerFixture) apply(t *testing.T, before, after rows) error {
 			}
 		}
 		list := rowwriter.NewChangedRows(t.Context(), f.Runner, changed)
-		store, err := rowwriter.New(f.Runner).OpenStore(t.Context(), tx, change, list, false)
+		store, err := rowwriter.New(f.Runner).OpenStore(t.Context(), tx, change, list)
 		if err != nil {
 			return err
 		}

@@ -170,6 +170,42 @@ func TestConcurrentIndexAbortsNoBystander(t *testing.T) {
 	})
 }
 
+// At REPEATABLE READ a transaction may have read what another has changed since. So it cannot move its snapshot beyond the backfill.
+func TestConcurrentIndexSparesStaleSnapshot(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w, first, admin := writerAndAdmin(t)
+		clerk, rival := w.Engines[2].Session(), w.Engines[2].Session()
+		for _, s := range []*query.Session{first, admin, clerk, rival} {
+			defer s.Close(t.Context())
+		}
+		run(t, admin, "create table t (id int primary key, n int)")
+		run(t, admin, "insert into t select i, i from generate_series(0, 19999) i")
+		for _, rows := range []string{"id = 1", "id > 0"} {
+			// The build waits before its first step, and again before the backfill.
+			sqltest.RunEach(t, rival, "begin", "select from t where id = 0")
+			done := runBehind(t, admin, "create index concurrently x on t (n)", time.Second)
+			sqltest.RunEach(t, first, "begin", "select from t where id = 0")
+			run(t, rival, "commit")
+			time.Sleep(time.Second)
+			for _, s := range []*query.Session{clerk, rival} {
+				sqltest.RunEach(t, s, "begin isolation level repeatable read", "select n from t where id = 0")
+			}
+			sqltest.RunEach(t, first, "update t set n = n + 1 where id = 0", "commit")
+			time.Sleep(2 * time.Second)
+			sqltest.RunEach(t, clerk, "update t set n = n + 1 where "+rows, "commit")
+			_, err := rival.Run(t.Context(), "update t set n = 0 where id = 1")
+			if err == nil {
+				_, err = rival.Run(t.Context(), "commit")
+			}
+			require.Equal(t, sqlstate.SerializationFailure, sqlstate.Of(err), "the first committer still wins the row")
+			run(t, rival, "rollback")
+			require.NoError(t, <-done)
+			requireEntries(t, w, admin)
+			run(t, admin, "drop index x")
+		}
+	})
+}
+
 // The wait for an old snapshot shows in the wait graph, and ends at the database's border.
 func TestConcurrentIndexWaitsForSnapshotsOfItsDatabase(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

@@ -10,14 +10,13 @@ import (
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
-// LockBackfilled locks the entries that rows lose in indexes which are being filled, where the backfill's write of an entry would abort the
-// transaction: in a unique index, whose entry it reads, and at REPEATABLE READ, where the first committer wins. A lock moves the snapshot
-// beyond an earlier write, and makes a later one wait. The rows include the values that indexes compute, and a new version is nil if there
-// is none.
-func LockBackfilled(ctx context.Context, tx *txn.Tx, t *catalog.Table, before, after [][]value.Value, isRepeatableRead bool) error {
+// LockBackfilled locks the entries that rows lose in unique indexes which are being filled. The transaction reads these entries, so the
+// backfill's write of one would abort it. A lock moves the snapshot beyond an earlier write, and makes a later one wait. The rows include
+// the values that indexes compute, and a new version is nil if there is none.
+func LockBackfilled(ctx context.Context, tx *txn.Tx, t *catalog.Table, before, after [][]value.Value) error {
 	var keys []string
 	for i := range t.Indexes {
-		if x := &t.Indexes[i]; !x.Filling || tx.PerStatement() || (!x.Unique && !isRepeatableRead) {
+		if x := &t.Indexes[i]; !x.Filling || tx.PerStatement() || !x.Unique {
 			continue
 		}
 		computed := t.Computed()
@@ -27,16 +26,11 @@ func LockBackfilled(ctx context.Context, tx *txn.Tx, t *catalog.Table, before, a
 			if next != nil && !SameColumns(t.Key, old, next) {
 				next = nil
 			}
-			switch {
-			case next != nil && isEntryUnchanged(x, old, next):
-			case x.HasTokens:
-				for key := range computed.TokenEntries(x, old, next) {
-					keys = append(keys, key)
-				}
-			default:
-				if e := computed.IndexEntry(x, old); e.Key != "" {
-					keys = append(keys, e.Key)
-				}
+			if next != nil && isEntryUnchanged(x, old, next) {
+				continue
+			}
+			if e := computed.IndexEntry(x, old); e.Key != "" {
+				keys = append(keys, e.Key)
 			}
 		}
 	}

@@ -22,14 +22,12 @@ type Store struct {
 	kept      map[int]LargeValues
 	stored    int
 	hasRowIDs bool // also the new rows
-	// isRepeatableRead is as in LockBackfilled.
-	isRepeatableRead bool
 }
 
 // OpenStore returns the store for rows, which the caller then passes to Put in their order, without repeats. If several rows change their
 // keys, it deletes all old versions first, so that rows can swap keys.
-func (w Writer) OpenStore(ctx context.Context, tx *txn.Tx, c *binder.Change, rows *ChangedRows, isRepeatableRead bool) (Store, error) {
-	s := Store{w: w, tx: tx, change: c, isRepeatableRead: isRepeatableRead}
+func (w Writer) OpenStore(ctx context.Context, tx *txn.Tx, c *binder.Change, rows *ChangedRows) (Store, error) {
+	s := Store{w: w, tx: tx, change: c}
 	if rows.More == nil && len(rows.Rows) <= 1 {
 		return s, nil
 	}
@@ -44,7 +42,7 @@ func (w Writer) OpenStore(ctx context.Context, tx *txn.Tx, c *binder.Change, row
 	kept, n := map[int]LargeValues{}, 0
 	s.kept = kept
 	return s, rows.EachDistinctChunk(c, func(chunk [][]value.Value) error {
-		list, err := deleteChangedKeys(ctx, tx, c, chunk, len(kept) < maxKeepingRows, isRepeatableRead)
+		list, err := deleteChangedKeys(ctx, tx, c, chunk, len(kept) < maxKeepingRows)
 		for i, large := range list {
 			if len(large) > 0 {
 				kept[n+i] = large
@@ -91,7 +89,7 @@ func (s *Store) Put(ctx context.Context, rows [][]value.Value) (stored int, err 
 	// 2. Delete the keys and the large values that only the old versions have.
 	var kept []LargeValues
 	if c.Old && s.kept == nil {
-		if kept, err = deleteOldRows(ctx, tx, t, old[:n], next[:n], before, after, s.isRepeatableRead); err != nil {
+		if kept, err = deleteOldRows(ctx, tx, t, old[:n], next[:n], before, after); err != nil {
 			return 0, err
 		}
 	}
@@ -156,7 +154,7 @@ func appendUniqueKeys(keys []string, list []catalog.Entry) []string {
 }
 
 // deleteChangedKeys is deleteOldRows for rows of an UPDATE whose new versions are not checked yet. Without mayKeep these keep no large values.
-func deleteChangedKeys(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [][]value.Value, mayKeep, isRepeatableRead bool) ([]LargeValues, error) {
+func deleteChangedKeys(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [][]value.Value, mayKeep bool) ([]LargeValues, error) {
 	old, next := appendVersions(nil, nil, c, rows)
 	before, err := WithComputedOrNone(ctx, tx, c.Table, old)
 	if err != nil {
@@ -169,13 +167,13 @@ func deleteChangedKeys(ctx context.Context, tx *txn.Tx, c *binder.Change, rows [
 	if !mayKeep {
 		next = make([][]value.Value, len(rows))
 	}
-	return deleteOldRows(ctx, tx, c.Table, old, next, before, after, isRepeatableRead)
+	return deleteOldRows(ctx, tx, c.Table, old, next, before, after)
 }
 
 // deleteOldRows deletes the old versions of rows and their index entries, except for the keys that the next versions have too. before and
 // after are the same with the values that indexes compute. It returns the large values that each row keeps, or nil if no row has any.
-func deleteOldRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, old, next, before, after [][]value.Value, isRepeatableRead bool) ([]LargeValues, error) {
-	if err := LockBackfilled(ctx, tx, t, before[:len(old)], after, isRepeatableRead); err != nil {
+func deleteOldRows(ctx context.Context, tx *txn.Tx, t *catalog.Table, old, next, before, after [][]value.Value) ([]LargeValues, error) {
+	if err := LockBackfilled(ctx, tx, t, before[:len(old)], after); err != nil {
 		return nil, err
 	}
 	kept, err := releaseLargeValues(ctx, tx, t, old, next)
