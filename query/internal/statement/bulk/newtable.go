@@ -20,6 +20,8 @@ type NewTableLoad struct {
 	load   *Load
 	tx     *txn.Tx
 	schema *catalog.Schema
+
+	earlier *NewTableLoad // of the same transaction: see Pending
 }
 
 // BeginNew begins a load of t under a table ID from catalog.Schema.ReserveID. The caller must call Attach or Abandon.
@@ -53,7 +55,7 @@ func (l *Load) Attach(ctx context.Context, tx *txn.Tx, edit func() (*catalog.Sch
 	if err != nil {
 		return nil, err
 	}
-	return &NewTableLoad{l, tx, schema}, nil
+	return &NewTableLoad{load: l, tx: tx, schema: schema}, nil
 }
 
 // LoadNew is BeginNew and Attach for the rows of an INSERT.

@@ -2,7 +2,6 @@ package bulk
 
 import (
 	"context"
-	"slices"
 	"sync"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -14,17 +13,17 @@ import (
 // itself writes the loaded rows. The zero value is empty.
 type Pending struct {
 	list     []*Load
-	attached []*NewTableLoad
+	attached *NewTableLoad // the last one
 }
 
 // KeepNew keeps the load of a table that the transaction has created or truncated.
-func (p *Pending) KeepNew(l *NewTableLoad) { p.attached = append(p.attached, l) }
+func (p *Pending) KeepNew(l *NewTableLoad) { l.earlier, p.attached = p.attached, l }
 
 // AbandonNew undoes the last KeepNew, and removes the rows of its load unless they have become visible.
 func (p *Pending) AbandonNew(ctx context.Context) {
-	if n := len(p.attached); n > 0 {
-		p.attached[n-1].Abandon(ctx)
-		p.attached = slices.Delete(p.attached, n-1, n)
+	if l := p.attached; l != nil {
+		l.Abandon(ctx)
+		p.attached = l.earlier
 	}
 }
 
@@ -55,7 +54,7 @@ func (p *Pending) Keep(l *Load) error {
 // Publish makes the rows of all loads visible at once. If they cannot be published as they are, they remain for WriteIn. reads is the
 // transaction if it has read tables, and otherwise nil.
 func (p *Pending) Publish(ctx context.Context, reads *txn.Tx) error {
-	for _, l := range p.attached {
+	for l := p.attached; l != nil; l = l.earlier {
 		if err := l.prepareCommit(ctx); err != nil {
 			return err
 		}
@@ -87,7 +86,7 @@ func (p *Pending) WriteIn(ctx context.Context, tx *txn.Tx) error {
 
 // Abandon removes the rows of all loads that have not become visible. The transaction must have ended.
 func (p *Pending) Abandon(ctx context.Context) {
-	for len(p.attached) > 0 {
+	for p.attached != nil {
 		p.AbandonNew(ctx)
 	}
 	if p.IsEmpty() {
