@@ -196,7 +196,10 @@ func (w *settingRewriter) readAtStart(r Rel) Rel {
 // that part as outer ones. first is nil if no part must run first.
 func (w *settingRewriter) splitFirstChange(r Rel) (first, rest Rel) {
 	if f, ok := r.(*Filter); ok {
-		return splitOneTimeChange(f)
+		if first, rest = splitOneTimeChange(f); first != nil {
+			return first, rest
+		}
+		return splitChangeOfIn(f)
 	}
 	if first, rest = splitJoinInput(r, func(in Rel) bool { return isUniqueOn(in, nil, false) }); first != nil {
 		return first, rest
@@ -229,6 +232,19 @@ func splitOneTimeChange(f *Filter) (first, rest Rel) {
 		return nil, nil
 	}
 	return addFilter(singleRow(), once), addFilter(f.Input, others)
+}
+
+// splitChangeOfIn is splitFirstChange for IN with a subquery of one row, which PostgreSQL makes the first input of a join.
+func splitChangeOfIn(f *Filter) (first, rest Rel) {
+	conds := slices.Clone(Conjuncts(f.Cond))
+	for i, c := range conds {
+		if c.Op == AnyOf && hasExactlyOneRow(c.Sub) && !isCorrelated(c.Sub) && CallsBelow(c.Sub)&ChangesSettings != 0 {
+			id := c.Sub.Outputs()[0]
+			conds[i] = &Expr{Op: Compare, Type: Boolean, Test: c.Test, Args: []*Expr{c.Args[0], ColumnRef(id, ColumnType(c.Sub, id))}, At: c.At}
+			return c.Sub, addFilter(f.Input, conds)
+		}
+	}
+	return nil, nil
 }
 
 // splitJoinInput is splitFirstChange for the first input of a tree of joins that passes a test. It leaves the sides alone whose rows an outer
