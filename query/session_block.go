@@ -76,8 +76,6 @@ type transactionBlock struct {
 	loads           bulk.Pending
 	deferred        []pendingCheck
 	constraintModes constraintModes
-	// resetSequences are the keys of sequences whose numbers all nodes must give up. DDL outside a transaction block uses the list too.
-	resetSequences []string
 }
 
 // A transactionMode holds the characteristics of a transaction.
@@ -240,7 +238,7 @@ func (s *Session) undoWrites(ctx context.Context, p *savepoint) error {
 		ctx, cancel = runner.WithUndoTimeout(ctx)
 		defer cancel()
 	}
-	if err := sequence.KeepDrawn(ctx, s.block.tx, s.db.Root(), s.sequences.edited, func() error { return s.block.tx.RollbackTo(p.at) }); err != nil {
+	if err := sequence.KeepDrawn(ctx, s.block.tx, s.db.Root(), s.sequences.changed().edited, func() error { return s.block.tx.RollbackTo(p.at) }); err != nil {
 		return err
 	}
 	_ = s.block.tx.ReleaseLocks(ctx, p.locks) // otherwise they end with the transaction
@@ -254,7 +252,7 @@ func (s *Session) endTransaction(ctx context.Context) {
 	s.block.end(ctx)
 	s.holder.End(ctx)
 	s.endEdits()
-	s.sequences.edited = nil
+	s.sequences.changes = nil
 	s.settings.End()
 	s.cursors.EndTransaction()
 	s.locks.EndTransaction(ctx)

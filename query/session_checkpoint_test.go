@@ -25,12 +25,12 @@ func TestCheckpointCoversSession(t *testing.T) {
 			"observed.session", "sequences.session", "reported",
 		},
 		"each call restores it when it returns, also with an error":      {"Streams", "identity", "calls", "block.savepoints", "nestedPlans", "sequences.drawn"},
-		"it belongs to the transaction, which a retry keeps or replaces": {"holder", "block.tx", "block.began", "block.commitBy", "sequences.edited"},
+		"it belongs to the transaction, which a retry keeps or replaces": {"holder", "block.tx", "block.began", "block.commitBy"},
 		"it is a cache whose entries name what they depend on":           {"ownPlans", "block.seen"},
 		"it counts the resources of all attempts":                        {"memory", "grant", "ticket", "observed.activity", "observed.key", "observed.meter", "observed.account", "observed.entry", "observed.turn"},
 		"it spans the attempts; undoAttempt discards their rows":         {"running", "undo", "forwarding", "guest"},
 		"a token without a schema is not visible":                        {"temporary"},
-		"a needless reset only leaves a gap in a sequence":               {"block.resetSequences"},
+		"a needless reset only leaves a gap in a sequence":               {"sequences.changes"},
 	}
 	var listed, fields []string
 	for field, by := range restoredBy {

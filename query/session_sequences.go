@@ -22,8 +22,31 @@ type sessionSequences struct {
 	session *Session
 	history sequence.History         // for currval and lastval
 	drawn   map[sequenceCall][]int64 // see drawAhead
+	changes *sequenceChanges         // nil unless the transaction has run DDL that concerns a sequence
+}
+
+// sequenceChanges are the effects of a transaction's DDL on sequences. DDL outside a transaction block has them too.
+type sequenceChanges struct {
 	// edited are those from which the open transaction has drawn after DDL, which may have created or reset them.
 	edited []*catalog.Sequence
+	// reset are the keys of those whose numbers all nodes must give up after the commit.
+	reset []string
+}
+
+// changed returns the changes for reading.
+func (ss *sessionSequences) changed() sequenceChanges {
+	if ss.changes == nil {
+		return sequenceChanges{}
+	}
+	return *ss.changes
+}
+
+// change returns the changes for writing.
+func (ss *sessionSequences) change() *sequenceChanges {
+	if ss.changes == nil {
+		ss.changes = &sequenceChanges{}
+	}
+	return ss.changes
 }
 
 // A sequenceCall has the arguments of nextval on which its privileges depend.
@@ -67,8 +90,8 @@ func (ss *sessionSequences) nextval(ctx context.Context, oid int64, n int, ident
 	if err != nil {
 		return nil, err
 	}
-	if ss.session.overlay.IsEditing() && !slices.Contains(ss.edited, q) {
-		ss.edited = append(ss.edited, q)
+	if ss.session.overlay.IsEditing() && !slices.Contains(ss.changed().edited, q) {
+		ss.change().edited = append(ss.changed().edited, q)
 	}
 	return ss.drawNumbers(ctx, oid, q, n)
 }

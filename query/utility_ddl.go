@@ -91,8 +91,10 @@ func (st *statement) changeSchema(ctx context.Context) (*Result, error) {
 
 // afterSchemaChange cleans up after a committed schema change: it revokes cached sequence numbers, and removes dropped rows.
 func (s *Session) afterSchemaChange(ctx context.Context) {
-	_ = s.engine.sequences.RevokeBlocks(ctx, s.block.resetSequences...) // only fails if the client has gone or the node stops; the reserved numbers then expire by themselves
-	s.block.resetSequences = nil
+	_ = s.engine.sequences.RevokeBlocks(ctx, s.sequences.changed().reset...) // only fails if the client has gone or the node stops; the reserved numbers then expire by themselves
+	if c := s.sequences.changes; c != nil {
+		c.reset = nil
+	}
 	s.engine.runner.RemoveDropped(ctx)
 	_ = s.db.TrimChanges(ctx) // the next call deletes what this one leaves
 }
@@ -201,8 +203,8 @@ func (h ddlHost) RefuseInUse(t *catalog.Table) error {
 }
 
 func (h ddlHost) NoteSequenceReset(key string) {
-	if !slices.Contains(h.st.session.block.resetSequences, key) {
-		h.st.session.block.resetSequences = append(h.st.session.block.resetSequences, key)
+	if c := h.st.session.sequences.change(); !slices.Contains(c.reset, key) {
+		c.reset = append(c.reset, key)
 	}
 }
 

@@ -41,7 +41,7 @@ type conn struct {
 	idleInTxnTimeout time.Duration // in a transaction block; 0: none
 	readTimeout      time.Duration // idleTimeout or idleInTxnTimeout
 	writeTimeout     time.Duration // 0: none
-	copyDeadline     time.Time     // of the running COPY FROM STDIN; zero: none
+	copying          *query.Copy   // the running COPY FROM STDIN, if any
 
 	terminated atomic.Bool // terminate was called
 	notified   atomic.Bool // notify was called
@@ -110,14 +110,23 @@ func (n countingConn) Read(b []byte) (int, error) {
 
 // readDeadline returns when a read that begins now must end, and the zero time if it may wait for ever.
 func (c *conn) readDeadline() time.Time {
+	limit := c.copyDeadline()
 	if c.readTimeout <= 0 {
-		return c.copyDeadline
+		return limit
 	}
 	idle := time.Now().Add(c.readTimeout)
-	if c.copyDeadline.IsZero() || idle.Before(c.copyDeadline) {
+	if limit.IsZero() || idle.Before(limit) {
 		return idle
 	}
-	return c.copyDeadline
+	return limit
+}
+
+// copyDeadline returns when statement_timeout ends the running COPY FROM STDIN, and otherwise the zero time.
+func (c *conn) copyDeadline() time.Time {
+	if c.copying == nil {
+		return time.Time{}
+	}
+	return c.copying.Deadline()
 }
 
 // read reads a request, or more data of the running statement.
@@ -290,7 +299,7 @@ func (c *conn) receive() (kind byte, body []byte, err error) {
 			return 0, nil, errShutdown()
 		case c.cancellationError() != nil:
 			return 0, nil, c.cancellationError()
-		case !c.copyDeadline.IsZero() && !time.Now().Before(c.copyDeadline):
+		case !c.copyDeadline().IsZero() && !time.Now().Before(c.copyDeadline()):
 			return 0, nil, sqlstate.New(sqlstate.QueryCanceled, "canceling statement due to statement timeout")
 		case c.s.draining.Load() && !c.sawDraining:
 			if !block && !c.pendingSync {

@@ -108,10 +108,9 @@ func (c *conn) sendCopyRow(r *query.Result, row []value.Value, header string) (e
 // copyIn receives and parses the rows of a COPY FROM STDIN, and adds them to the table through to. After CopyDone it finishes
 // the COPY and returns their number. It always closes to.
 func (c *conn) copyIn(ctx context.Context, to *query.Copy) (_ int, err error) {
-	c.copyDeadline = to.Deadline()
+	c.copying = to
 	defer func() {
-		if !c.copyDeadline.IsZero() {
-			c.copyDeadline = time.Time{}
+		if c.copying = nil; !to.Deadline().IsZero() {
 			_ = c.wire.SetReadDeadline(time.Time{}) // if this fails, so does the next read
 		}
 		_ = c.session.Fail(err) // so that Close releases the locks
