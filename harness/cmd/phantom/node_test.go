@@ -126,6 +126,7 @@ func TestServe(t *testing.T) {
 	out, errs, ended := sqlWith(t, "create table t (k int primary key, v text);\ninsert into t\nvalues (1, 'a;b'), (22, null);\n\\timing\n\\timing\n-- a remark\nselect * from t order by k; select 1 as one\n", at["sql"])
 	require.Equal(t, "CREATE TABLE\nINSERT 0 2\n k  v\n 1  a;b\n22  null\n(2 rows)\none\n  1\n(1 row)\n", out, errs)
 	require.Zero(t, ended)
+	at["sql"] += "/phantom" // without it each session begins with a notice
 	out, errs, ended = sqlWith(t, "select 1 / 0; select 2", at["sql"])
 	require.Equal(t, "ERROR: division by zero (22012)\n", errs)
 	require.Empty(t, out)

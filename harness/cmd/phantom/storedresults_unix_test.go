@@ -80,6 +80,7 @@ func TestCheckStoredDefinitions(t *testing.T) {
 	require.NoError(t, err)
 	at, _ := serving(t)
 	for database, condition := range map[string]string{"fresh": "(a or b) is null", "whole": "(a or b) is null", "damaged": "a or b is null"} {
+		answerOf(t, at["sql"], "create database "+database)
 		answerOf(t, at["sql"]+"/"+database, "create table t (a bool, b bool, check ("+condition+"))")
 	}
 	compare := func(database string) (string, error) {

@@ -1,3 +1,5 @@
+//go:build unix
+
 package main
 
 import (
@@ -9,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
 
@@ -33,9 +34,9 @@ func TestUsersWithoutRolesAndCertificates(t *testing.T) {
 	require.Contains(t, run("phantom", "create role ann login"), "CREATE ROLE")
 	stop()
 
-	for _, args := range [][]string{{"authority", "--replaces", data}, {"node", "1", "127.0.0.1"}, {"node", "2", "127.0.0.1"}} {
-		_, errs, status := phantom(t, clitest.NoGo, append([]string{"cert", "--certs", certs}, args...)...)
-		require.Zero(t, status, errs)
+	lines := procedure(t, "security.md", "Add certificates to a cluster", " cert ", " cert --certs "+certs+" ", "/var/lib/phantomdb", data, "db1.example.com", "127.0.0.1")
+	for _, line := range append(lines, strings.Replace(lines[1], "node 1", "node 2", 1)) {
+		follow(t, line)
 	}
 	at, _ = serving(t, "--users", users, "--data", data, "--certs", filepath.Join(certs, "node1"), "--hardened", "--listen", at["listen"])
 	at, _ = serving(t, "--users", users, "--certs", filepath.Join(certs, "node2"), "--join", at["listen"])
