@@ -231,3 +231,23 @@ func TestLeaseholderBoundsLocks(t *testing.T) {
 		sqltest.RunEach(t, other, append([]string{begin}, list...)...)
 	})
 }
+
+// A statement that has more rows than it may lock obeys lock_timeout at each of them.
+func TestLockTimeoutBeyondLockedRows(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e := bootTight(t, 1, 16<<10)[0]
+		holder, s := e.Session(), e.Session()
+		play(t, holder, []step{
+			{"delete from t", nil}, {"insert into t select g, 0 from generate_series(1, 3000) g", nil},
+			{"begin", nil}, {"update t set n = 1 where id = 3000", nil},
+		})
+		play(t, s, []step{
+			{"set lock_timeout = '1s'", nil}, {"set statement_timeout = '1min'", nil},
+			{"update t set n = 2 from generate_series(1, 3000) g where id = g", []string{"!55P03"}},
+			{"delete from t", []string{"!55P03"}},
+			{"insert into t select g, 2 from generate_series(1, 3000) g on conflict (id) do update set n = 2", []string{"!55P03"}},
+		})
+		play(t, holder, []step{{"commit", nil}})
+		play(t, s, []step{{"update t set n = n + 1", nil}, {"select sum(n) from t", []string{"3001"}}})
+	})
+}

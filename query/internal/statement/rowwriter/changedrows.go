@@ -230,14 +230,33 @@ func (c *ChangedRows) lockKeys(ctx context.Context, tx *txn.Tx, o txn.LockOption
 				return err
 			}
 		}
-		if n += rows; c.More == nil || n >= c.maxLockedRows() {
+		n += rows
+		if c.More == nil {
 			return stale
+		}
+		if n >= c.maxLockedRows() {
+			return cmp.Or(c.awaitWritersOfRest(ctx, tx, keysOf), stale)
 		}
 		var err error
 		if keys, rows, err = c.nextKeys(min(rowsPerLock, c.maxLockedRows()-n), keysOf); err != nil || rows == 0 {
 			return cmp.Or(err, stale)
 		}
 	}
+}
+
+// awaitWritersOfRest waits under lock_timeout, if there is one, for the writers of the rows that get no lock. It does not limit the waits
+// of their writes.
+func (c *ChangedRows) awaitWritersOfRest(ctx context.Context, tx *txn.Tx, keysOf func(list []string, row []value.Value) []string) error {
+	for lockwait.HasTimeout(ctx) {
+		keys, rows, err := c.nextKeys(chunkRows(), keysOf)
+		if err != nil || rows == 0 {
+			return err
+		}
+		if err := awaitWriters(ctx, tx, keys); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // nextKeys returns the keys of the next rows from the file, at most limit, and the number of these rows.

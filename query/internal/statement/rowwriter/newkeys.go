@@ -62,6 +62,11 @@ func awaitInserters(ctx context.Context, tx *txn.Tx, t *catalog.Table, keys []st
 	case mayLock:
 		return lockwait.LockAll(ctx, tx, keys, lock.Exclusive)
 	}
+	return awaitWriters(ctx, tx, keys)
+}
+
+// awaitWriters is txn.Tx.AwaitWriters under lock_timeout.
+func awaitWriters(ctx context.Context, tx *txn.Tx, keys []string) error {
 	return lockwait.Await(ctx, func(ctx context.Context) error {
 		_, err := tx.AwaitWriters(ctx, keys)
 		return err
