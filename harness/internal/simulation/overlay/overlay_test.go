@@ -73,7 +73,7 @@ func TestUnsuitableToolchainsAreExplained(t *testing.T) {
 		require.NoError(t, os.WriteFile(path, []byte("package p"), 0o600))
 	}
 	for want, toolchain := range map[string]Toolchain{
-		"of go1.27, not that of go1.99.1":               {Root: root, Version: "go1.99.1"},
+		"of go1.27, not that of go1.99.1":                {Root: root, Version: "go1.99.1"},
 		"has downloaded to":                              {Root: root, Version: "go1.27.2", ModuleCache: filepath.Dir(root)},
 		"of go1.27.2 is not as the simulator expects it": {Root: root, Version: "go1.27.2"},
 	} {
