@@ -66,12 +66,13 @@ func (s *Session) enterDatabase(ctx context.Context) error {
 		return nil
 	}
 	db := dir.Databases[c.Database]
+	takesFirst := c.OrFirstDatabase || (c.OrFirstWithoutRole && s.identity.Login == 0)
 	switch {
 	case db != nil:
-	case dir.Unknown == catalog.UnknownShared && !c.OrFirstDatabase:
+	case dir.Unknown == catalog.UnknownShared && !takesFirst:
 		return sqlstate.New(sqlstate.UndefinedDatabase, "database %q does not exist", c.Database).
 			With(fmt.Sprintf("Earlier versions took any name for database %q.", dir.First().Name), "Connect to that database, or give it this name with ALTER DATABASE ... RENAME TO.")
-	case !c.OrFirstDatabase:
+	case !takesFirst:
 		return catalogcache.ErrNoDatabase(c.Database, dir)
 	default:
 		db = dir.First()

@@ -40,7 +40,9 @@ type Client struct {
 	// NeedsRole makes Connect refuse a User without a role, instead of taking it for the first superuser.
 	NeedsRole bool
 	// OrFirstDatabase makes Connect take the first database if Database does not exist. It is for a name that the user has not chosen.
-	OrFirstDatabase bool
+	// OrFirstWithoutRole is for one that the user may have chosen. It applies only to phantom and to users without a role, since a role and
+	// its database often share a name.
+	OrFirstDatabase, OrFirstWithoutRole bool
 }
 
 // A UserList is a set of user names.

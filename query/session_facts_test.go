@@ -75,6 +75,28 @@ func TestSettingsOfDumps(t *testing.T) {
 	})
 }
 
+// A subquery of a condition chooses the tenant before the scan, in each partition, or else the statement is refused.
+func TestSetConfigInSubqueryOfCondition(t *testing.T) {
+	const one = "length(set_config('app.tenant', '2', true))"
+	sqltest.PlayAlone(t, []step{
+		{"create role app", nil},
+		{"create table notes (tenant int, id int, body text, primary key (tenant, id)) partition by list (tenant)", nil},
+		{"create table first partition of notes for values in (1)", nil}, {"create table second partition of notes for values in (2)", nil},
+		{"insert into notes values (1, 1, 'one'), (2, 1, 'two')", nil}, {"alter table notes enable row level security", nil},
+		{"create policy own on notes using (tenant = current_setting('app.tenant')::int)", nil},
+		{"grant all on notes to app", nil}, {"set role app", nil}, {"set app.tenant = 1", nil},
+		{"select body from notes where id = (select " + one + ")", []string{"two"}},
+		{"select body from notes where (id, id) = (select " + one + ", 1)", []string{"two"}},
+		{"select body from notes where id not in (select 1 + " + one + ")", []string{"two"}},
+		{"select a.body from notes a join notes b on a.id = b.id and a.id in (select " + one + ")", []string{"two"}},
+		{"select body from notes where id in (select " + one + " union select 3)", []string{"!0A000"}},
+		{"select body from notes where id in (select " + one + " from generate_series(1, 2))", []string{"!0A000"}},
+		{"select body from notes where id = 7 or id in (select " + one + ")", []string{"!0A000"}},
+		{"delete from notes where (id, id) in (select " + one + ", 1) returning body", []string{"two"}},
+		{"select body from notes", []string{"one"}},
+	})
+}
+
 // These operators begin with their right side, which would see the setting of the statement before.
 func TestSetConfigBesideUnorderedSideIsRefused(t *testing.T) {
 	const chosen, tenant = "(select set_config('app.tenant', '2', true))", "(select current_setting('app.tenant'))"

@@ -286,7 +286,8 @@ func (s *Session) commit(ctx context.Context) error {
 		s.db.ForgetStaleSchema(err)
 		return err
 	}
-	if s.holder.End(ctx); edits || len(s.sequences.changed().reset) > 0 {
+	s.holder.End(ctx)
+	if edits || len(s.sequences.changed().reset) > 0 {
 		s.afterSchemaChange(ctx)
 	}
 	if b.ownRoles != nil {

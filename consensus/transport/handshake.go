@@ -2,6 +2,7 @@ package transport
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -73,7 +74,9 @@ func (h hello) append(dst []byte) []byte {
 // error.
 func readHandshake(r io.Reader, size int) ([]byte, uint16, error) {
 	b := make([]byte, size)
-	if _, err := io.ReadFull(r, b[:6]); err != nil {
+	if _, err := io.ReadFull(r, b[:6]); errors.Is(err, io.EOF) {
+		return nil, 0, fmt.Errorf("no handshake received: %w; check that both sides or neither have certificates", err)
+	} else if err != nil {
 		return nil, 0, fmt.Errorf("no handshake received: %w", err)
 	}
 	if string(b[:4]) != helloMagic {

@@ -48,7 +48,8 @@ func (b Backup) rolesAndThoseOf(ctx context.Context, tx *txn.Tx) (from, to *Role
 // mapRoles gives a table, which must be a copy, the roles of this cluster for those of a backup. A restrictive policy for a missing role
 // applies to everyone: the members of that role may exist here, and must not see more than they did.
 func (t *Table) mapRoles(from, to *Roles) {
-	if t.Access = t.Access.withRolesOf(from, to); t.Security == nil {
+	t.Access = t.Access.withRolesOf(from, to)
+	if t.Security == nil {
 		return
 	}
 	security, find := t.EditSecurity(), roleMapping(from, to)

@@ -110,7 +110,8 @@ func (c *conn) sendCopyRow(r *query.Result, row []value.Value, header string) (e
 func (c *conn) copyIn(ctx context.Context, to *query.Copy) (_ int, err error) {
 	c.copying = to
 	defer func() {
-		if c.copying = nil; !to.Deadline().IsZero() {
+		c.copying = nil
+		if !to.Deadline().IsZero() {
 			_ = c.wire.SetReadDeadline(time.Time{}) // if this fails, so does the next read
 		}
 		_ = c.session.Fail(err) // so that Close releases the locks

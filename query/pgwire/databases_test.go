@@ -69,4 +69,7 @@ func TestDefaultDatabase(t *testing.T) {
 	} {
 		require.Equal(t, want, s.answer(t, parameters, "select current_database()"), parameters)
 	}
+	require.Equal(t, "1", s.answer(t, "user=phantom", "create role ann login", "select 1"))
+	require.Equal(t, "phantom", s.answer(t, "user=ann", "select current_database()"))
+	require.Equal(t, "3D000", s.answer(t, "user=ann dbname=ann application_name=psql", "select 1"), "the role's own database may have been meant")
 }

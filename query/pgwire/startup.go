@@ -106,9 +106,7 @@ func (c *conn) clientOf(parameters map[string]string) query.Client {
 		client.Database, client.OrFirstDatabase = client.User, true
 	}
 	// libpq sends the user's name if it was given none. Only psql is let in then: a dump or an application must not get another database.
-	if client.Database == client.User && parameters["application_name"] == "psql" {
-		client.OrFirstDatabase = true
-	}
+	client.OrFirstWithoutRole = client.Database == client.User && parameters["application_name"] == "psql"
 	if a, ok := c.net.LocalAddr().(*net.TCPAddr); ok {
 		client.ServerPort, client.ServerAddress = a.Port, a.IP.String()
 	}

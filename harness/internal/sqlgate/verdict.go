@@ -102,7 +102,7 @@ func (r *row) judgeCosts(threshold float64, leastTime time.Duration) {
 	case matters && c.Mean > threshold && c.Low > -threshold:
 		r.Verdict, r.IsByTime, r.IsSuspect = benchmarks.Inconclusive, true, true
 		r.add("it may be slower: %v", *c)
-	case c != nil && (1+c.High)*(1+threshold) < 1 || len(worseCounts(r.After, r.Before, countFactor)) > 0:
+	case (c != nil && (1+c.High)*(1+threshold) < 1) || len(worseCounts(r.After, r.Before, countFactor)) > 0:
 		r.Verdict = benchmarks.Improve
 	case c == nil || c.High > threshold:
 		r.IsByCounts = true

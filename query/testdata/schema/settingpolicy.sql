@@ -129,6 +129,10 @@ select body from (values (set_config('app.tenant', '2', true))) v left join note
 with c as (select set_config('app.tenant', '2', true)), u as (update notes set body = body returning body) select body from c left join u on true;
 with c as (select set_config('app.tenant', '2', true) as s) select body from notes where id in (select length(s) from c);
 update notes set body = body where id in (select length(choose(2))) returning body;
+select body from notes where ('2', id) in (select set_config('app.tenant', '2', true), 1);
+select body from notes where (tenant, id) in (select choose(2)::int, 1);
+update notes set body = body where ('2', id) in (select set_config('app.tenant', '2', true), 1) returning body;
+select body from notes where exists (select from (select length(choose(2)) as n) c where n = id);
 select t, (select min(body) from notes where s is not null) from generate_series(1, 3) t, set_config('app.tenant', t::text, true) s order by t desc;
 select t, tenant_id() from generate_series(1, 3) t, choose(t) s order by t desc;
 reset role;

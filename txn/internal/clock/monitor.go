@@ -286,7 +286,7 @@ func (k *Monitor) fenceOrServe(times, walls hlc.Verdict) (decided bool) {
 	view, _ := n.View()
 	_, listed := view.Node(n.ID()) // else the node does not know its peers
 	// A majority agrees, or all have answered.
-	if listed && (majorityAgrees(times) || times.Known == times.Peers && len(k.targets()) == times.Peers+1) {
+	if listed && (majorityAgrees(times) || (times.Known == times.Peers && len(k.targets()) == times.Peers+1)) {
 		k.confirmed.Store(true)
 	}
 	k.judgeWallClock(walls)

@@ -205,7 +205,7 @@ func (c *Client) run(ctx context.Context, s *Script, filter func(error) error) e
 func (c *Client) fail(ctx context.Context, s *Script, at *step, unknown bool, err error) error {
 	c.abandon(ctx)
 	partial := c.checkpoint.committed
-	return &Error{Script: s.Name, Line: at.line, Unknown: unknown || partial && c.conn.IsClosed(), Partial: partial, Err: err, given: c.given}
+	return &Error{Script: s.Name, Line: at.line, Unknown: unknown || (partial && c.conn.IsClosed()), Partial: partial, Err: err, given: c.given}
 }
 
 // abandon closes an open pipeline and rolls back an open transaction, so that the connection is idle or closed.

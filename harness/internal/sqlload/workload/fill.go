@@ -133,7 +133,12 @@ func (f *Filler) setUp(ctx context.Context) error {
 }
 
 func (f *Filler) readState(ctx context.Context, name string) ([][]byte, error) {
-	return f.queryRow(ctx, fmt.Sprintf(readStateSQL, sqlrows.Literal(name)))
+	row, err := f.queryRow(ctx, fmt.Sprintf(readStateSQL, sqlrows.Literal(name)))
+	if hasCode(err, "42703") { // undefined_column, so the table may be the user's
+		_, refusal := stateMark.Check(ctx, f.Conn, stateTable)
+		err = cmp.Or(refusal, err)
+	}
+	return row, err
 }
 
 func (f *Filler) deleteState(ctx context.Context, name string) error {

@@ -229,7 +229,7 @@ func (b *binder) filterChangedRows(w *changedRows, cond *pgquery.Node) (err erro
 	w.rel, w.scope.place = filter, "WHERE"
 	if current := cond.GetCurrentOfExpr(); current != nil {
 		filter.Cond, err = b.currentRowCondition(w.target, current)
-	} else {
+	} else if cond, err = b.rewriteRowInConjuncts(cond); err == nil {
 		filter.Cond, err = b.condition(w.scope, cond, "WHERE")
 	}
 	return err

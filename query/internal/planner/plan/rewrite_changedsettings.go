@@ -7,9 +7,8 @@ import (
 )
 
 // A statement can change a setting while it runs, by set_config, by a function that calls it, or by any volatile user-defined function.
-// What it reads afterwards must
-// see the new value: above all a policy, which would otherwise show the rows of the previous tenant. But the optimizer takes settings as
-// constant, and orders joins and subqueries freely. So before it runs,
+// What it reads afterwards must see the new value: above all a policy, which would otherwise show the rows of the previous tenant. But the
+// optimizer takes settings as constant, and orders joins and subqueries freely. So before it runs,
 //
 //  1. an input of a join that may change a setting, and such a condition without columns, become the left side of a sequenced join;
 //  2. a part of the plan that runs after a change computes its search values when it starts, and so keeps its keys and indexes;
@@ -73,6 +72,10 @@ func (w *settingRewriter) rewrite(r Rel, isAfter bool) Rel {
 	if name := w.unorderedOperator(r); name != "" {
 		w.err = sqlstate.New(sqlstate.FeatureNotSupported, "set_config on one side of %s is not supported if the other side depends on a setting", name).
 			With("", "Call set_config in an earlier statement, or in an item of FROM before a subquery with the "+name+".")
+	}
+	if w.hasUnorderedSubquery(r) {
+		w.err = sqlstate.New(sqlstate.FeatureNotSupported, "set_config in this subquery of a condition is not supported if the rows depend on a setting").
+			With("", "Call set_config in an earlier statement, or in an item of FROM.")
 	}
 	return rebuild(r, func(in Rel) Rel { return w.rewrite(in, isAfter || followsChange(r, in)) }, func(e *Expr) *Expr {
 		switch {
@@ -196,21 +199,26 @@ func (w *settingRewriter) readAtStart(r Rel) Rel {
 // that part as outer ones. first is nil if no part must run first.
 func (w *settingRewriter) splitFirstChange(r Rel) (first, rest Rel) {
 	if f, ok := r.(*Filter); ok {
-		if first, rest = splitOneTimeChange(f); first != nil {
-			return first, rest
-		}
-		return splitChangeOfIn(f)
+		return w.splitCondition(f)
 	}
-	if first, rest = splitJoinInput(r, func(in Rel) bool { return isUniqueOn(in, nil, false) }); first != nil {
+	if first, rest = w.splitJoinInput(r, func(in Rel) bool { return isUniqueOn(in, nil, false) }); first != nil {
 		return first, rest
 	}
 	// With several rows the rest runs for each. That does not pay for a function that merely is volatile and has a join condition, for which
 	// PostgreSQL has no fixed order either.
-	first, rest = splitJoinInput(r, func(in Rel) bool { return setsConfigBeforeRows(in) || !OutputSet(in).Intersects(w.compared) })
+	first, rest = w.splitJoinInput(r, func(in Rel) bool { return setsConfigBeforeRows(in) || !OutputSet(in).Intersects(w.compared) })
 	if first == nil || Volatile(rest) || !Volatile(Map(rest, w.everywhere)) {
 		return nil, nil
 	}
 	return first, rest
+}
+
+// splitCondition is splitFirstChange for a filter.
+func (w *settingRewriter) splitCondition(f *Filter) (first, rest Rel) {
+	if first, rest = splitOneTimeChange(f); first != nil {
+		return first, rest
+	}
+	return w.splitChangeInSubquery(f)
 }
 
 // splitOneTimeChange is splitFirstChange for the conditions that PostgreSQL tests once before the scan: those without columns of the input,
@@ -234,22 +242,9 @@ func splitOneTimeChange(f *Filter) (first, rest Rel) {
 	return addFilter(singleRow(), once), addFilter(f.Input, others)
 }
 
-// splitChangeOfIn is splitFirstChange for IN with a subquery of one row, which PostgreSQL makes the first input of a join.
-func splitChangeOfIn(f *Filter) (first, rest Rel) {
-	conds := slices.Clone(Conjuncts(f.Cond))
-	for i, c := range conds {
-		if c.Op == AnyOf && hasExactlyOneRow(c.Sub) && !isCorrelated(c.Sub) && CallsBelow(c.Sub)&ChangesSettings != 0 {
-			id := c.Sub.Outputs()[0]
-			conds[i] = &Expr{Op: Compare, Type: Boolean, Test: c.Test, Args: []*Expr{c.Args[0], ColumnRef(id, ColumnType(c.Sub, id))}, At: c.At}
-			return c.Sub, addFilter(f.Input, conds)
-		}
-	}
-	return nil, nil
-}
-
 // splitJoinInput is splitFirstChange for the first input of a tree of joins that passes a test. It leaves the sides alone whose rows an outer
 // join may add to, and lateral ones.
-func splitJoinInput(r Rel, test func(in Rel) bool) (first, rest Rel) {
+func (w *settingRewriter) splitJoinInput(r Rel, test func(in Rel) bool) (first, rest Rel) {
 	j, ok := r.(*Join)
 	if !ok || j.Sequenced || (j.Kind != Inner && j.Kind != Left) {
 		return nil, nil
@@ -263,7 +258,7 @@ func splitJoinInput(r Rel, test func(in Rel) bool) (first, rest Rel) {
 		if CallsBelow(*side)&ChangesSettings == 0 {
 			continue
 		}
-		if first, rest = splitJoinInput(*side, test); first == nil && test(*side) {
+		if first, rest = w.splitJoinInput(*side, test); first == nil && test(*side) {
 			first, rest = *side, singleRow()
 		}
 		if first != nil {
@@ -273,7 +268,7 @@ func splitJoinInput(r Rel, test func(in Rel) bool) (first, rest Rel) {
 	}
 	if j.Kind == Inner && j.On != nil {
 		c.On = nil
-		return splitOneTimeChange(&Filter{&c, j.On})
+		return w.splitCondition(&Filter{&c, j.On})
 	}
 	return nil, nil
 }

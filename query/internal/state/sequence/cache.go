@@ -498,7 +498,8 @@ func (c *Cache) release(ctx context.Context, root *catalog.Root, q *catalog.Sequ
 		return err
 	}
 	unused := b.numberRange
-	if unused.extend(b.ahead.next, b.ahead.left, q.Increment); unused.left == 0 || b.rules != rulesOf(q) {
+	unused.extend(b.ahead.next, b.ahead.left, q.Increment)
+	if unused.left == 0 || b.rules != rulesOf(q) {
 		return nil
 	}
 	err := c.unreserve(ctx, root, q, unused, b.stored.Resets)

@@ -46,7 +46,11 @@ var templateDatabases = []string{"template0", "template1"}
 // checkDatabaseOption checks one option. It accepts options of PostgreSQL only with the values that describe every database here.
 func checkDatabaseOption(dir *catalog.Directory, name, text string) error {
 	switch name {
-	case "owner", "strategy", "collation_version":
+	case "owner", "collation_version":
+	case "strategy":
+		if !slices.Contains([]string{"wal_log", "file_copy"}, strings.ToLower(text)) {
+			return sqlstate.New(sqlstate.InvalidParameterValue, "invalid create database strategy %q", text).With("", "Write wal_log or file_copy, or leave it out.")
+		}
 	case "lc_collate", "lc_ctype", "locale": // see checkDatabaseLocale
 	case "locale_provider", "icu_locale":
 		if name == "icu_locale" || !strings.EqualFold(text, "libc") {
