@@ -109,9 +109,9 @@ linters:
       # fails. Code review must check the calls on which durability depends.
       - text: Error return value of `.*Close` is not checked
         linters: [errcheck]
-      # The counter of a shortcut has its effect under build tags.
-      - text: "SA4017: Count doesn't have side effects"
-        source: shortcut\.\w+\.Count\(
+      # Backups and log entries have their blocks in S2, so another codec needs a storage format.
+      - path: txn/mvcc/block(_test)?\.go
+        text: "SA1019: .*s2\\.Encode"
         linters: [staticcheck]
       # Released functions keep their tests.
       - path: harness/internal/unittests/plan_test\.go

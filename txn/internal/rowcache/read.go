@@ -25,10 +25,12 @@ func (t *Tree) Get(key string, buf []byte, at hlc.Timestamp) (kind Kind, version
 	if kind >= Absent {
 		l.markUsed()
 	}
-	if kind == Present {
+	switch kind {
+	case Present:
 		t.cache.rowReads.add(key, at)
-	} else if kind == Absent {
+	case Absent:
 		t.cache.absentReads.add(key, at)
+	default: // the cache has not answered
 	}
 	return kind, version, value
 }

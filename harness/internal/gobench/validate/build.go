@@ -39,7 +39,7 @@ func (v *validation) buildDuringStudy(ctx context.Context, text *resultsText, st
 	go func() { built <- v.compile(building) }()
 	if err := v.runSteps(ctx, text, steps); err != nil {
 		cancel()
-		<-built // it writes to the scratch directory
+		_ = <-built // it writes to the scratch directory, and now fails by the cancellation
 		return err
 	}
 	defer v.beginBuild(buildingSuites)()

@@ -140,17 +140,17 @@ func NextvalIn(e *Expr) *Expr {
 
 // SerialRows returns for each column the rows of a list in which it is the next number of a sequence. It returns nil unless the numbers of a
 // column can be drawn at once: each has one sequence of its own, and the list has no other calls.
-func (v *Values) SerialRows() (serial [][]int32) {
+func (r *Values) SerialRows() (serial [][]int32) {
 	hasSerial := func(row []*Expr) bool {
 		return slices.ContainsFunc(row, func(e *Expr) bool { return NextvalIn(e) != nil })
 	}
-	if len(v.Rows) < 2 || !slices.ContainsFunc(v.Rows, hasSerial) || OwnCalls(v) != CallsSession|CallsNextval {
+	if len(r.Rows) < 2 || !slices.ContainsFunc(r.Rows, hasSerial) || OwnCalls(r) != CallsSession|CallsNextval {
 		return nil
 	}
-	serial = make([][]int32, len(v.Columns))
+	serial = make([][]int32, len(r.Columns))
 	var sequences []*Expr
-	for column := range v.Columns {
-		for i, row := range v.Rows {
+	for column := range r.Columns {
+		for i, row := range r.Rows {
 			e := row[column]
 			switch call := NextvalIn(e); {
 			case CallsOf(e) == 0:
@@ -162,7 +162,7 @@ func (v *Values) SerialRows() (serial [][]int32) {
 					return nil
 				}
 				sequences = append(sequences, call.Args[0])
-			case !e.Same(v.Rows[serial[column][0]][column]):
+			case !e.Same(r.Rows[serial[column][0]][column]):
 				return nil
 			}
 			serial[column] = append(serial[column], int32(i))
