@@ -42,6 +42,7 @@ func TestFewFunctionsAreCompiledAgain(t *testing.T) {
 	slowtest.Mark(t)
 	const maxShare = 0.195
 	functions := listFunctions(t, listArchives(t, "-deps", "./query")) // this test binary has them, so they are compiled already
+	functions = withoutShapeOfReflectType(functions)
 	seen := map[string]bool{}
 	var repeats []compiledFunction
 	for _, f := range functions {
@@ -53,6 +54,17 @@ func TestFewFunctionsAreCompiledAgain(t *testing.T) {
 	t.Logf("%d of %d functions are repeats", len(repeats), len(functions))
 	require.NotEmpty(t, repeats, "go tool nm prints functions in another form")
 	require.Less(t, float64(len(repeats))/float64(len(functions)), maxShare, "%s\n%s", buildTimeAdvice, commonestOrigins(repeats))
+}
+
+// withoutShapeOfReflectType leaves out the wrappers for the methods of reflect.Type, which the standard library's own generics put into
+// half of our packages.
+func withoutShapeOfReflectType(functions []compiledFunction) []compiledFunction {
+	for _, f := range functions {
+		if shape, ok := strings.CutSuffix(f.name, ".reflect.uncommon"); ok && strings.HasPrefix(shape, "go.shape.") {
+			return slices.DeleteFunc(functions, func(f compiledFunction) bool { return strings.HasPrefix(f.name, shape+".") })
+		}
+	}
+	return functions
 }
 
 // A layer cannot import another one's internal packages, and these are not worth a public API. So each layer has the same files.

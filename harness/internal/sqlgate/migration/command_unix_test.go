@@ -61,13 +61,13 @@ func TestCommandMigratesOnlyTheCopy(t *testing.T) {
 	const create = " -Xc 'create table t (n int)'"
 	require.NoError(t, command("cat; psql $URL -c 'drop table t'"+create+" && pg_dump {url} | grep 'TABLE public.t'").Apply(ctx, copied, intrude))
 	for _, c := range []struct{ line, failure, output string }{
-		{"echo done", "status 0 and sent nothing.*were withheld: .*REAL", "done"},
+		{"echo do\\ne", "status 0 and sent nothing.*were withheld: .*REAL", "done"},
 		{"psql" + create, "sent nothing", nowhere},
 		{`psql "$REAL"` + create, "add --migrate-env REAL", "withheld"},
 		{`psql "$REAL"` + create + "; psql {url} -Xc 'select 1'", "add --migrate-env REAL", ""},
 		{`PGGEQO=on psql "$(cat $SETTINGS)"` + create, "sent nothing", guard},
 		{`psql "$(cat $SETTINGS) options=-cjit=off"` + create, "sent nothing", "geqo"},
-		{"psql {url}?password=wrong" + create, "sent nothing", "wrong password"},
+		{"psql {url}?password=guess" + create, "sent nothing", "wrong password"},
 		{"psql {url}?dbname=other" + create, "database other, which has no copy", "no copy"},
 		{"psql {url} -Xc begin -c 'select\nmissing' -c 'select 1'", "at migrate:2 .select missing.: .*status 1.*42703", ""},
 		{"psql {url} -Xc 'select 1'; exit 7", "at migrate:1 .select ..: .*status 7", ""},
