@@ -28,7 +28,7 @@ type statementLimits struct {
 
 // startLimits starts the timeouts of a statement. The caller must call end.
 func (s *Session) startLimits(scan *parse.Scanner) statementLimits {
-	now := s.settings.Now()
+	now := s.settings.Timers()
 	l := statementLimits{lockTimeout: now.LockTimeout(), scan: scan}
 	if d := now.StatementTimeout(); d > 0 {
 		l.deadline = time.Now().Add(d)

@@ -22,6 +22,25 @@ type State struct {
 	inTransaction bool
 	// custom has the names of the custom settings that the session has ever changed.
 	custom Values
+	// untimed is the last value of current that had none of timerSettings.
+	untimed Values
+}
+
+// timerSettings limit or log the time of each statement.
+var timerSettings = [...]string{"statement_timeout", "lock_timeout", "log_min_duration_statement", "log_lock_waits"}
+
+// Timers returns settings that have the current timerSettings. Usually none is set, and a lookup in the empty result costs nothing.
+func (s *State) Timers() Values {
+	if s.current.Is(s.untimed) {
+		return nil
+	}
+	for _, name := range timerSettings {
+		if _, isSet := s.current[name]; isSet {
+			return s.current
+		}
+	}
+	s.untimed = s.current
+	return nil
 }
 
 // Now returns the current settings.
