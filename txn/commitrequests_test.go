@@ -70,23 +70,8 @@ func bootCounting(t *testing.T, format uint64, service string) (*world, *txn.Cli
 	for w.Node(calls.far) == low || w.Node(calls.far) == high {
 		calls.far++
 	}
-	client := w.client(calls.far, txn.ClientOptions{})
-	w.awaitStanding(client)
 	w.slow(2 * time.Millisecond)
-	return w, client, calls
-}
-
-// awaitStanding waits until a client's transactions have no uncertainty interval. A node that has started before its peers answered has
-// one until its next comparison of clocks.
-func (w *world) awaitStanding(c *txn.Client) {
-	require.Eventually(w.t, func() bool {
-		tx, err := c.Begin(w.t.Context(), txn.TxOptions{Level: txn.Serializable})
-		if err != nil {
-			return false
-		}
-		defer tx.Rollback(w.t.Context())
-		return tx.Horizon() == tx.At()
-	}, time.Minute, 10*time.Millisecond)
+	return w, w.client(calls.far, txn.ClientOptions{}), calls
 }
 
 // lockAndWrite commits a transaction that locks the keys, and writes the first few.

@@ -29,6 +29,12 @@ const (
 // RequestForget is the first byte of a request to remove a record.
 const RequestForget = protocol.RequestForget
 
+// IsInStanding reports whether a node's transactions need no uncertainty interval.
+func IsInStanding(p *Participant) bool {
+	m := p.server.Monitor()
+	return m.IsInStanding(m.PeekClock())
+}
+
 // InParallel calls a function concurrently.
 func InParallel(n int, fn func(int)) {
 	var q tasks.Queue

@@ -83,7 +83,17 @@ func boot(t testing.TB, o worldOptions) *world {
 	t.Helper()
 	w := startNodes(t, o)
 	w.create(o.shards)
+	w.awaitStanding()
 	return w
+}
+
+// awaitStanding gives the nodes time for another comparison of clocks. One that has met a peer before its view showed it as live has an
+// uncertainty interval until then. With a wrong clock it keeps that.
+func (w *world) awaitStanding() {
+	isOut := func(p *txn.Participant) bool { return p != nil && !txn.IsInStanding(p) }
+	for began := time.Now(); slices.ContainsFunc(w.parts, isOut) && time.Since(began) < 300*time.Millisecond; {
+		time.Sleep(5 * time.Millisecond)
+	}
 }
 
 // startNodes starts the nodes of a world without shards. The meta group is still growing when it returns.

@@ -72,6 +72,7 @@ func Start(t testing.TB, nodes int, configure func(*cluster.Options, *txn.Option
 	}
 	if _, isTest := t.(*testing.T); isTest {
 		c.awaitReplication(ctx, t)
+		c.awaitStanding(ctx, t)
 	}
 	return c
 }
@@ -81,6 +82,29 @@ func logLatency(_ int, sync bool) time.Duration {
 		return Latency
 	}
 	return 0
+}
+
+// awaitStanding gives the nodes time for another comparison of clocks. One that has met a peer before its view showed it as live begins
+// its transaction blocks late until then.
+func (c *Cluster) awaitStanding(ctx context.Context, t testing.TB) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
+	defer cancel()
+	for i, p := range c.Participants {
+		client, err := txn.NewClient(c.Node(i+1), p, txn.ClientOptions{})
+		require.NoError(t, err)
+		for isOut := true; isOut; {
+			tx, err := client.Begin(ctx, txn.TxOptions{ReadOnly: true})
+			if err != nil { // its clock is wrong
+				break
+			}
+			isOut = tx.Horizon() > tx.At() && ctx.Err() == nil
+			tx.Rollback(ctx)
+			if isOut {
+				time.Sleep(5 * time.Millisecond)
+			}
+		}
+	}
 }
 
 // awaitReplication waits until each node knows that all nodes are live, and that the meta group has all its voters.
