@@ -92,7 +92,7 @@ func TestPublishedFilesHaveNoSecrets(t *testing.T) {
 		{cli.StatusMissing, []string{"report", inputs[0], "-o=@report.html", "--markdown=@report.md"}},
 		{cli.StatusMiss, slices.Concat([]string{"load", read, fails, address, "--rate=max", "--out=@load.txt", "--json=@load.json", "--junit=@load.xml",
 			"--page=@load.html", "--prometheus=@load.prom", "--artifacts=@artifacts"}, load)},
-		{cli.StatusMiss, slices.Concat([]string{"load", read, quotes, address, "--rate=50", "--json=@row.json", "--junit=@row.xml", "--page=@row.html"}, load)},
+		{cli.StatusMiss, slices.Concat([]string{"load", read, quotes, address, "--rate=max", "--json=@row.json", "--junit=@row.xml", "--page=@row.html"}, load)},
 		{cli.StatusMissing, slices.Concat([]string{"load", quotes, address, "--rate=max", "--out=@stopped.txt", "--json=@stopped.json", "--page=@stopped.html"}, load)},
 		{cli.StatusMissing, slices.Concat([]string{"versus", read, quotes, address, "other=" + address, "--rate=50", "--rounds=1", "--json=@rows.json", "--page=@rows.html"}, load)},
 		{cli.StatusMissing, slices.Concat([]string{"versus", read, fails, address, "other=" + address, "--rate=50", "--rounds=1", "--out=@versus.txt", "--json=@versus.json", "--page=@versus.html"}, load)},
