@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,8 +40,7 @@ func (v *validation) buildDuringStudy(ctx context.Context, text *resultsText, st
 	go func() { built <- v.compile(building) }()
 	if err := v.runSteps(ctx, text, steps); err != nil {
 		cancel()
-		_ = <-built // it writes to the scratch directory, and now fails by the cancellation
-		return err
+		return cmp.Or(err, <-built) // the build writes to the scratch directory until it returns
 	}
 	defer v.beginBuild(buildingSuites)()
 	if err := <-built; err != nil {
