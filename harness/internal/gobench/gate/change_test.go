@@ -89,7 +89,8 @@ func TestGateMeasuresWhatExecutesTheChange(t *testing.T) {
 		"cold.go":   "package shop\n\n-func Refund() {}\n+func Refund() { Fill(9) }\n",
 		"doc.go":    "-// Package shop sels.\n+// Package shop sells.\npackage shop\n",
 		"shop_test.go": benchmarks("shop", "Pack Pack()\nShip Ship()\nBroken b.Fatal(\"no server\")\n+Order Order()\n") +
-			"func BenchmarkCrash(b *testing.B) {\nb.Run(\"first\", func(*testing.B) { Ship(); panic(\"out of stock\") })\nb.Run(\"second\", BenchmarkPack)\n}\n",
+			// In a goroutine: package testing goes on while a benchmark's own panic unwinds, so the next one may begin before the crash.
+			"func BenchmarkCrash(b *testing.B) {\nb.Run(\"first\", func(*testing.B) { Ship(); go func() { panic(\"out of stock\") }(); select {} })\nb.Run(\"second\", BenchmarkPack)\n}\n",
 		"README.md": "+A shop.\n",
 	})
 	r, out := judgeChange(t)
@@ -104,7 +105,7 @@ func TestGateMeasuresWhatExecutesTheChange(t *testing.T) {
 		{Name: "shop_test.go", Why: "both sides run the head's tests and test data"},
 	}, r.Files)
 	require.Regexp(t, `\nBroken: both sides: shop_test.go:\d+: no server\n`, out)
-	require.Regexp(t, `\nCrash/first: both sides: panic: out of stock.*\n  shop.BenchmarkCrash.func1 at shop_test.go:\d+\n`, out)
+	require.Regexp(t, `\nCrash/first: both sides: panic: out of stock.*\n  shop.BenchmarkCrash.func1.1 at shop_test.go:\d+\n`, out)
 }
 
 func TestEachKindOfChangeIsFound(t *testing.T) {
