@@ -176,10 +176,10 @@ func TestCyclingSequenceEndsFormerBlock(t *testing.T) {
 		play(t, s, []step{{"create sequence turns maxvalue 20 cycle", nil}, {"select nextval('turns')", []string{"1"}}})
 		id := func(i int) consensus.NodeID { return w.Node(i%3 + 1).ID() }
 		w.Network().Partition([]consensus.NodeID{id(leader)}, []consensus.NodeID{id(leader + 1), id(leader + 2)})
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // until the majority has a new leaseholder
 		play(t, s, []step{{three, []string{"3"}}})
 		w.Network().Heal()
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // until the former leaseholder has caught up
 		moveSequences(t, w, leader)
 		play(t, s, []step{{three, []string{"6"}}})
 	})

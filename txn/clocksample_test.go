@@ -65,14 +65,14 @@ func TestSlowestClockIsGossiped(t *testing.T) {
 		for i := range time.Duration(seconds) {
 			c.set(1, -slowest*(i+1)/seconds)
 			c.set(2, -next*(i+1)/seconds)
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // one comparison of clocks for each step
 		}
 		time.Sleep(11 * time.Second) // until the neighbours' earlier readings no longer count
 		requireLag(slowest)
 		require.Less(t, w.parts[2].ClockOffsets().Known, sampledNodes*2/3)
 		w.crash(1)
 		for range 30 {
-			time.Sleep(500 * time.Millisecond)
+			time.Sleep(500 * time.Millisecond) // to check twice in each comparison of clocks
 			requireLag(next)
 		}
 		require.Equal(t, next, w.parts[2].PeerLag())

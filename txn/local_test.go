@@ -92,7 +92,7 @@ func boot(t testing.TB, o worldOptions) *world {
 func (w *world) awaitStanding() {
 	isOut := func(p *txn.Participant) bool { return p != nil && !txn.IsInStanding(p) }
 	for began := time.Now(); slices.ContainsFunc(w.parts, isOut) && time.Since(began) < 300*time.Millisecond; {
-		time.Sleep(5 * time.Millisecond)
+		time.Sleep(5 * time.Millisecond) // no event tells of the next comparison
 	}
 }
 

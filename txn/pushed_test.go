@@ -46,7 +46,7 @@ func (d *distantWorld) readAlways(read func(context.Context, *txn.Tx) error) (st
 	var reader sync.WaitGroup
 	c, ctx := d.client(1, txn.ClientOptions{}), d.t.Context()
 	reader.Go(func() {
-		for ; !stopped.Load(); time.Sleep(time.Millisecond) {
+		for ; !stopped.Load(); time.Sleep(time.Millisecond) { // or virtual time would stand still
 			assert.NoError(d.t, c.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error { return read(ctx, tx) }))
 		}
 	})

@@ -35,12 +35,12 @@ func TestCommitReachesSilentNode(t *testing.T) {
 	for name, fault := range map[string]func(w *world, c *clocks){
 		"slow clock": func(w *world, c *clocks) {
 			c.set(3, slow/4)
-			time.Sleep(2 * time.Second)
+			time.Sleep(2 * time.Second) // until the peers have read that clock
 			w.isolate(3)
 		},
 		"decaying shift": func(w *world, c *clocks) {
 			c.set(3, slow)
-			time.Sleep(2 * time.Second)
+			time.Sleep(2 * time.Second) // until the peers have read that clock
 			w.isolate(3)
 		},
 		"small step back in the outage": func(w *world, c *clocks) {
@@ -63,7 +63,7 @@ func TestCommitReachesSilentNode(t *testing.T) {
 			for i := range time.Duration(4) {
 				c.set(1, (i+1)*skewBound*15/100)
 				c.set(3, -(i+1)*skewBound*15/100)
-				time.Sleep(time.Second)
+				time.Sleep(time.Second) // one comparison of clocks for each step
 			}
 		},
 		"new lease": func(w *world, _ *clocks) { // its writes are ahead of all clocks
@@ -78,7 +78,7 @@ func TestCommitReachesSilentNode(t *testing.T) {
 			fault(w, &c)
 			for range 40 { // beyond the node's term, and the patience of its peers
 				w.requireReaches(3)
-				time.Sleep(200 * time.Millisecond)
+				time.Sleep(200 * time.Millisecond) // 8 s in all
 			}
 		})
 	}
@@ -92,7 +92,7 @@ func TestCommitReachesReturningNode(t *testing.T) {
 		w := c.boot(t, 3, 1)
 		w.leadWithOldLease(1, "00")
 		w.isolate(3)
-		time.Sleep(8 * time.Second)
+		time.Sleep(8 * time.Second) // beyond the node's term, and the patience of its peers
 		began := time.Now()
 		w.requireReaches(3)
 		require.Less(t, time.Since(began), time.Millisecond, "virtual time: commits still wait for the failed node")
@@ -100,7 +100,7 @@ func TestCommitReachesReturningNode(t *testing.T) {
 		w.Network().Heal()
 		for range 100 {
 			w.requireReaches(3)
-			time.Sleep(20 * time.Millisecond)
+			time.Sleep(20 * time.Millisecond) // 2 s in all, in which the node regains its standing
 		}
 		tx := w.beginAt(w.client(3, txn.ClientOptions{}), 0, false)
 		defer tx.Rollback(t.Context())
@@ -116,7 +116,7 @@ func TestSettledSnapshotCoversCommits(t *testing.T) {
 		w := c.boot(t, 3, 1)
 		w.leadWithOldLease(1, "00")
 		w.isolate(3)
-		time.Sleep(8 * time.Second)
+		time.Sleep(8 * time.Second) // beyond the node's term, and the patience of its peers
 		ts := w.commitTimestamp(1, "00")
 		tx := w.beginAt(w.client(3, txn.ClientOptions{}), 0, false)
 		defer tx.Rollback(t.Context())
@@ -156,11 +156,11 @@ func TestAnnouncementsDoNotGrowWithTheCluster(t *testing.T) {
 			}
 			w := boot(t, o)
 			w.commitTimestamp(1, "00")
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // until the new lease no longer writes ahead of the clocks
 			calls.Store(0)
 			ts := w.commitTimestamp(1, "00")
 			require.Equal(t, c.calls, calls.Load())
-			time.Sleep(time.Microsecond)
+			time.Sleep(time.Microsecond) // clocks do not show the logical counter
 			for i, p := range w.parts[:nodes] {
 				require.Greater(t, p.Clock().Now(), ts, fmt.Sprint("node ", i+1))
 			}

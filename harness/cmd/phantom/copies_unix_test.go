@@ -15,7 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
-// A copy of PhantomDB keeps the policies, and admits nobody whom its source refuses: also as a twin, after a restart and after a restore.
+// A copy of PhantomDB keeps the policies, and admits no role that its source refuses: also as a twin, after a restart and after a restore.
 func TestCopiesOfPhantomDBAreClosed(t *testing.T) {
 	slowtest.Mark(t)
 	ctx := t.Context()

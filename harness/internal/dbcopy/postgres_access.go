@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 )
 
-// createClosed returns the SQL that copies a database on its server. Nobody can connect to the copy until allowConnections. A new database
+// createClosed returns the SQL that copies a database on its server. No role can connect to the copy until allowConnections. A new database
 // admits all roles, and a REVOKE would not end the session of one that was faster.
 func createClosed(name, template string) string {
 	return fmt.Sprintf("create database %s template %s allow_connections false", name, template)

@@ -171,7 +171,7 @@ func TestUnloadedSettingIsRestored(t *testing.T) {
 	require.Equal(t, "3GB", ask(t, s.Config, written))
 }
 
-// On a disposable server only the user can connect to a copy, whoever may connect to the source. Other privileges are the source's.
+// On a disposable server only the user can connect to a copy, whichever roles may connect to the source. Other privileges are the source's.
 func TestDisposableCopyAdmitsOnlyTheUser(t *testing.T) {
 	slowtest.Mark(t)
 	address := postgres.Need(t).Address()

@@ -42,7 +42,7 @@ func countDeletions(file *ast.File) (n int) {
 	return n
 }
 
-// A tool deletes only what it can prove that it has made. Whoever adds a deletion must name its proof.
+// A tool deletes only what it can prove that it has made. Each deletion must be listed with its proof.
 func TestDeletionsHaveProofs(t *testing.T) {
 	text, err := os.ReadFile(deletionsFile)
 	require.NoError(t, err)

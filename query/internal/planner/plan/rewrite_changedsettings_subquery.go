@@ -21,7 +21,7 @@ func (w *settingRewriter) splitChangeInSubquery(f *Filter) (first, rest Rel) {
 					return part
 				}
 				first = part
-				return w.outerRow(part, c.Sub == part)
+				return w.outerRow(part, part == e.Sub)
 			})
 		}
 		return &c

@@ -101,7 +101,7 @@ func (c *Cluster) awaitStanding(ctx context.Context, t testing.TB) {
 			isOut = tx.Horizon() > tx.At() && ctx.Err() == nil
 			tx.Rollback(ctx)
 			if isOut {
-				time.Sleep(5 * time.Millisecond)
+				time.Sleep(5 * time.Millisecond) // no event tells of the next comparison
 			}
 		}
 	}

@@ -142,7 +142,7 @@ func TestConcurrentIndexAbortsNoBystander(t *testing.T) {
 			}
 			begin()
 			done := runBehind(t, admin, ddl, 2*time.Second)
-			for isLast := false; !isLast; time.Sleep(2 * time.Second) {
+			for isLast := false; !isLast; time.Sleep(2 * time.Second) { // each transaction stays open across a step of the DDL
 				own := id
 				isLast = len(done) > 0
 				if !isLast {
@@ -186,12 +186,12 @@ func TestConcurrentIndexSparesStaleSnapshot(t *testing.T) {
 			done := runBehind(t, admin, "create index concurrently x on t (n)", time.Second)
 			sqltest.RunEach(t, first, "begin", "select from t where id = 0")
 			run(t, rival, "commit")
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // the build goes on until it waits for first
 			for _, s := range []*query.Session{clerk, rival} {
 				sqltest.RunEach(t, s, "begin isolation level repeatable read", "select n from t where id = 0")
 			}
 			sqltest.RunEach(t, first, "update t set n = n + 1 where id = 0", "commit")
-			time.Sleep(2 * time.Second)
+			time.Sleep(2 * time.Second) // the build writes entries above the snapshots of clerk and rival
 			sqltest.RunEach(t, clerk, "update t set n = n + 1 where "+rows, "commit")
 			_, err := rival.Run(t.Context(), "update t set n = 0 where id = 1")
 			if err == nil {
