@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -89,6 +90,19 @@ func TestRelaySkipsFailedNodes(t *testing.T) {
 		w.Crash(7)
 		time.Sleep(10 * time.Second) // of virtual time, until the tree has adapted
 		require.Zero(t, slices.Max(w.servedDuring(func() { time.Sleep(2 * time.Second) }, "txn.get", "txn.scan")))
+	})
+}
+
+// A failover of the catalog fails the requests of all nodes at once. They return to the tree as soon as it has a leaseholder again.
+func TestRelayResumesAfterFailover(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootLeasing(t, 12, meta.Format)
+		leader, _ := w.Nodes()[0].LeaderOf(catalog.Home)
+		crashed := time.Now()
+		w.Crash(int(leader))
+		run(t, w.sessions[int(leader)%len(w.sessions)], "create table after_failover (k int primary key)")
+		time.Sleep(time.Since(crashed) + 500*time.Millisecond) // of virtual time: a node pauses for as long as its requests have failed
+		require.Zero(t, slices.Max(w.servedDuring(func() { time.Sleep(time.Second) }, "txn.scan")))
 	})
 }
 

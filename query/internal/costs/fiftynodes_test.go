@@ -11,8 +11,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
+	"github.com/phantomdb/phantomdb/query/catalog"
 )
 
 // The budgets of a large cluster are upper limits, because the order of concurrent goroutines changes the counts by some percent.
@@ -87,6 +89,17 @@ var catalogServices = []string{"txn.get", "txn.scan", "txn.claim", "txn.unlock",
 // A new shard can tip the balance, so that a replica moves. All nodes then follow its steps, and its shard may change its leader.
 const callsPerMove, slowPerMove = 300, 2
 
+// changeLeader transfers the leadership of a shard to another of its replicas.
+func (c largeCluster) changeLeader(sh *meta.Shard) error {
+	group := consensus.GroupID(sh.ID)
+	leader := c.nodes[sh.Members[0].Node-1].Cluster().Host().Leader(group).Node
+	next := sh.Members[0]
+	if next.Node == leader {
+		next = sh.Members[1]
+	}
+	return c.nodes[leader-1].Cluster().Host().Transfer(c.t.Context(), group, next.Replica)
+}
+
 // checkEvents lets one thing happen during each three seconds of 5 transfers per second and node. The last node has no clients.
 func (c largeCluster) checkEvents() {
 	ctx, first := c.t.Context(), c.nodes[0].Cluster()
@@ -99,15 +112,7 @@ func (c largeCluster) checkEvents() {
 		calls, slow, moves float64 // the first two without those of the moves
 		happen             func() error
 	}{
-		{"change of leader", 80, 0, 0, func() error {
-			group := consensus.GroupID(sh.ID)
-			leader := c.nodes[sh.Members[0].Node-1].Cluster().Host().Leader(group).Node
-			next := sh.Members[0]
-			if next.Node == leader {
-				next = sh.Members[1]
-			}
-			return c.nodes[leader-1].Cluster().Host().Transfer(ctx, group, next.Replica)
-		}},
+		{"change of leader", 80, 0, 0, func() error { return c.changeLeader(sh) }},
 		{"split", 250, 0, 3, func() error {
 			_, err := first.Split(ctx, sh.Span.Start+"\x01")
 			return err
@@ -117,7 +122,15 @@ func (c largeCluster) checkEvents() {
 			return nil
 		}},
 		{"failover", 200, 40, 3, func() error {
-			c.nodes[fiftyNodes-1].Cluster().Crash()
+			// Without the catalog's leaseholder all nodes poll for as long as its election takes, which is another event: see
+			// TestRelayResumesAfterFailover in package query.
+			last := c.nodes[fiftyNodes-1].Cluster()
+			defer last.Crash()
+			if leader, _ := last.LeaderOf(catalog.Home); leader == last.ID() {
+				now, _ := last.View()
+				home, _ := now.Locate(catalog.Home)
+				return c.changeLeader(home)
+			}
 			return nil
 		}},
 		{"join", 700, 20, 6, func() error {

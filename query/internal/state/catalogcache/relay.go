@@ -31,9 +31,9 @@ const (
 	maxNodesWithoutTree = 4
 	// The nodes up to lastFounder tend to have the meta group, so they come last in the tree.
 	lastFounder = 5
-	// relayPause is how long a node asks no other after a failure, so that its renewals do not all wait first.
-	relayPause = 2 * time.Second
-	relayTopic = "catalog observation"
+	// maxRelayPause bounds how long a node asks no other after failures, so that its renewals do not all wait first.
+	maxRelayPause = 2 * time.Second
+	relayTopic    = "catalog observation"
 )
 
 // An observation says that a database's catalog had a version, some gates and no lease barrier at a timestamp. The catalog's shard has
@@ -76,11 +76,12 @@ func decodeObservation(b []byte) (*observation, error) {
 type relay struct {
 	usableFrom time.Time // an earlier observation may precede an announcement from before the node's start
 
-	mu          sync.Mutex
-	databases   map[uint32]*relayedDatabase      // guarded by mu; by ID
-	announced   hlc.Timestamp                    // guarded by mu; see NoteAnnouncement
-	roles       atomicptr.Pointer[catalog.Roles] // those of the last readObservation, so that the next reads only their version
-	pausedUntil time.Time                        // guarded by mu
+	mu           sync.Mutex
+	databases    map[uint32]*relayedDatabase      // guarded by mu; by ID
+	announced    hlc.Timestamp                    // guarded by mu; see NoteAnnouncement
+	roles        atomicptr.Pointer[catalog.Roles] // those of the last readObservation, so that the next reads only their version
+	pausedUntil  time.Time                        // guarded by mu
+	firstFailure time.Time                        // guarded by mu; of the requests since the last answer
 }
 
 // A relayedDatabase lets the node and its children share a request.
@@ -107,10 +108,22 @@ func (r *relay) use(id uint32) *relayedDatabase {
 	return r.databases[id]
 }
 
-func (r *relay) pause() {
+// noteFailure pauses the requests for as long as they have been failing. A failover of the catalog fails those of all nodes at once, and
+// with a fixed pause all would go on reading from its new leaseholder.
+func (r *relay) noteFailure() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.pausedUntil = time.Now().Add(relayPause)
+	now := time.Now()
+	if r.firstFailure.IsZero() {
+		r.firstFailure = now
+	}
+	r.pausedUntil = now.Add(min(now.Sub(r.firstFailure), maxRelayPause))
+}
+
+func (r *relay) noteAnswer() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.firstFailure = time.Time{}
 }
 
 func (r *relay) isPaused() bool {
@@ -189,12 +202,13 @@ func (c *Cluster) observe(ctx context.Context, id uint32) (o *observation, err e
 	}
 	if node, asLeaseholder := c.upstream(); node != 0 && !c.relay.isPaused() {
 		if state.latest, err = c.requestObservation(ctx, node, id, asLeaseholder); err == nil {
+			c.relay.noteAnswer()
 			return state.latest, nil
 		}
 		if ctx.Err() != nil { // the other node is not at fault
 			return nil, err
 		}
-		c.relay.pause()
+		c.relay.noteFailure()
 	}
 	state.latest, err = c.readObservation(ctx, id)
 	return state.latest, err
