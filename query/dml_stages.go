@@ -41,7 +41,11 @@ func (s *stageRunner) run(ctx context.Context, q *plannedQuery, params []value.V
 		rows, err = s.st.evalRowPlan(ctx, rowsource.Transaction{Tx: s.tx, Before: s.st.readsBefore()}, q.rowPlan, params, s.now)
 	}
 	if errors.Is(err, exec.ErrNeedsProgram) {
-		rows, err = s.st.rowSource(s.tx, params).RunQuery(ctx, q.program, params, s.now, nil)
+		from := s.st.rowSource(s.tx, params)
+		if q.program.NeedsSpools(true) {
+			from.Spools = s.st.sharedSpools()
+		}
+		rows, err = from.RunQuery(ctx, q.program, params, s.now, nil)
 	}
 	if err == nil && s.st.verify {
 		err = s.st.verifyResult(ctx, s.tx, q, params, s.now, rows)

@@ -48,7 +48,8 @@ func (st *statement) runWithCTEChanges(ctx context.Context, p *compiled) (r *Res
 	if err := st.adoptLifted(p, c.began); err != nil {
 		return nil, err
 	}
-	c.hasParts = true
+	c.hasParts, c.spools = true, new(exec.Spools)
+	defer c.spools.Close()
 	if c.pin(true); p.change != nil {
 		err = c.beginChange(ctx, p.change)
 	}
@@ -97,8 +98,8 @@ func (st *statement) runWithQuery(ctx context.Context, parts *withParts, i int, 
 type withSplitter struct {
 	*withParts
 	with *pgquery.WithClause // with placeholders for the queries that are in withParts
-	// shared marks the queries that only read, but must run once for all parts because each run could return other rows.
-	shared []bool
+	// early marks the queries that only read, but run by themselves.
+	early []bool
 }
 
 // splitWith returns the parts of a statement that has the plan c. lifted says whether that has lifted constants.
@@ -111,11 +112,12 @@ func (st *statement) splitWith(c *compiled, lifted, cached bool) (*withParts, er
 	clause := syntax.WithClause(w.main)
 	w.with, *clause = *clause, nil
 	read := w.readBy(w.main, len(w.with.Ctes))
-	w.findShared(c.schema, read)
+	w.early = make([]bool, len(w.with.Ctes))
+	w.markShared(read)
 	if slices.ContainsFunc(read, w.isWaiting) { // these run before the statement, and their policies must see the settings that it chooses
 		for _, i := range read {
 			if q := w.query(i); q.GetSelectStmt() != nil && !w.with.Recursive && setsConfig(c.schema, q) {
-				w.shared[i] = true
+				w.early[i] = true
 				w.add(append(w.readBy(q, i), i))
 			}
 		}
@@ -139,7 +141,7 @@ func (w *withSplitter) add(positions []int) {
 		}
 		with := w.only(append(w.readBy(w.query(i), i), i))
 		w.queries = append(w.queries, withQuery{name: w.with.Ctes[i].GetCommonTableExpr().Ctename, node: binder.ChangingWithQuery(with, len(with.Ctes)-1)})
-		w.with, w.shared[i] = binder.ReplaceWithQuery(w.with, i, len(w.queries)), false
+		w.with, w.early[i] = binder.ReplaceWithQuery(w.with, i, len(w.queries)), false
 	}
 }
 
@@ -148,41 +150,32 @@ func (w *withSplitter) query(i int) *pgquery.Node {
 }
 
 // isWaiting reports whether a query of the clause runs by itself, and was not added.
-func (w *withSplitter) isWaiting(i int) bool { return w.query(i).GetSelectStmt() == nil || w.shared[i] }
+func (w *withSplitter) isWaiting(i int) bool { return w.query(i).GetSelectStmt() == nil || w.early[i] }
 
-// findShared sets w.shared. read are the queries that the main statement reads.
-func (w *withSplitter) findShared(schema *catalog.Schema, read []int) {
-	readers := make([]int, len(w.with.Ctes))
-	for i := range readers {
+// markShared marks the queries that only read, and whose rows several parts share. read are the queries that the main statement reads.
+func (w *withSplitter) markShared(read []int) {
+	parts := make([]int, len(w.with.Ctes))
+	for i := range parts {
 		if w.query(i).GetSelectStmt() == nil {
 			read = append(slices.Clip(read), w.readBy(w.query(i), i)...)
 		}
 	}
 	for _, i := range read {
-		readers[i]++
+		parts[i]++
 	}
-	w.shared = make([]bool, len(readers))
-	for i, n := range readers {
-		q := w.query(i)
-		recursive := w.with.Recursive && syntax.RefersTo(q, w.with.Ctes[i].GetCommonTableExpr().Ctename)
-		w.shared[i] = n > 1 && q.GetSelectStmt() != nil && !recursive && mayVary(schema, q)
-	}
-}
-
-// mayVary reports whether a query has a limit, or calls a function that may be volatile.
-func mayVary(schema *catalog.Schema, query *pgquery.Node) (varies bool) {
-	parse.Walk(query.ProtoReflect(), func(n any) bool {
-		switch n := n.(type) {
-		case *pgquery.SelectStmt:
-			varies = varies || n.LimitCount != nil || n.LimitOffset != nil || len(n.LockingClause) > 0
-		case *pgquery.FuncCall:
-			namespace, name := parse.QualifiedName(n.Funcname)
-			varies = varies || slices.ContainsFunc(function.Scalars(name), func(f *function.Scalar) bool { return f.Volatile }) ||
-				slices.ContainsFunc(schema.VisibleFunctions(namespace, name), func(f *catalog.Function) bool { return f.Volatility == "volatile" })
+	for i, n := range parts {
+		if n < 2 || w.query(i).GetSelectStmt() == nil {
+			continue
 		}
-		return !varies
-	})
-	return varies
+		e, readers := w.with.Ctes[i].GetCommonTableExpr(), []*pgquery.Node{w.main}
+		for later := i + 1; later < len(parts); later++ {
+			readers = append(readers, w.query(later))
+		}
+		// If the parts read it through one other query, they share the rows of that, which may need only some of these.
+		if len(slices.DeleteFunc(readers, func(n *pgquery.Node) bool { return !syntax.RefersTo(n, e.Ctename) })) > 1 {
+			binder.ShareAmongParts(e)
+		}
+	}
 }
 
 // setsConfig reports whether a query calls set_config, or a function that may.

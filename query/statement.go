@@ -46,6 +46,7 @@ func (st *statement) recycle(r *Result) {
 func (st *statement) endAttempt(hasSucceeded bool) {
 	p, values := st.planned, st.values
 	isSmall := hasSucceeded && p != nil && p.change == nil && p.query.rowPlan != nil && !p.runsOthers()
+	st.spools.Close()
 	st.attempt = attempt{wasSmallQuery: isSmall}
 	if isSmall && len(p.lifted)+len(p.facts) > 0 && cap(values) <= maxSpareValues { // otherwise they are the arguments
 		clear(values)
@@ -145,6 +146,7 @@ type attempt struct {
 	command *command          // nil unless it runs other statements, or is a part of one that does
 	changes rowsource.Changes // the rows that it locks while it reads them
 	locks   []plan.Lock       // likewise for SELECT ... FOR UPDATE
+	spools  *exec.Spools      // see sharedSpools; may be nil
 	report  *exec.Report      // what operators did; may be nil
 
 	verify        bool // check results: see verifyResult

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/base/nesting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
@@ -39,6 +40,7 @@ type command struct {
 	isAction      bool        // of a foreign key, whose checks and AFTER triggers wait for the end of the outer statement
 	failedFlush   bool        // pending rows are lost
 
+	spools   *exec.Spools // for all parts; nil without hasParts
 	stable   stableResults
 	pending  []pendingRows
 	foreign  *foreignKeys // nil until a change needs it

@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
+	"github.com/phantomdb/phantomdb/query/internal/base/invariant"
 	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
@@ -272,6 +273,10 @@ func optimizeQuery(ctx context.Context, q *plan.Query, joins plan.JoinOptions, s
 	best, distributed, err := joins.Plan(ctx, q, known)
 	if err != nil {
 		return nil, err
+	}
+	if invariant.Enabled {
+		copied := plan.CopiedVolatileCall(q.Rel, best.Rel)
+		invariant.Always(copied == nil, "the optimizer has copied %v in\n%s", copied, plan.Tree(q.Rel))
 	}
 	if r.needs = q.Needs; !q.Changes && !q.Within { // otherwise parts of the query run by plans of their own
 		r.needs = binder.WithoutUnusedCalls(q.Needs, best.Rel)

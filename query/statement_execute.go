@@ -203,10 +203,24 @@ func (st *statement) rowSource(tx *txn.Tx, params []value.Value) rowsource.Trans
 	return from
 }
 
+// sharedSpools returns where the plans of the statement keep the rows that they share.
+func (st *statement) sharedSpools() *exec.Spools {
+	if st.command != nil && st.command.hasParts {
+		return st.command.spools
+	}
+	if st.spools == nil {
+		st.spools = new(exec.Spools)
+	}
+	return st.spools
+}
+
 // runProgram runs a query in the vectorized executor.
 func (st *statement) runProgram(ctx context.Context, tx *txn.Tx, q *plannedQuery, params []value.Value, now value.Value, into *outlet) ([][]value.Value, error) {
 	from := st.rowSource(tx, params)
 	from.Changes, from.Locks = &st.changes, st.locks
+	if q.program.NeedsSpools(false) {
+		from.Spools = st.sharedSpools()
+	}
 	collector := rowsource.Collector{Runner: st.session.engine.runner, Each: into.each, Changes: q.Hidden > 0}
 	switch {
 	case st.verify || q.Hidden > 0: // the rows stay in memory, to be compared or locked

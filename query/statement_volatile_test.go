@@ -29,7 +29,7 @@ func TestVolatileFunctions(t *testing.T) {
 			{"set verify = on", nil}, {several + " where random() < 2", []string{"62|62"}}, {"select count(*) > 100 from t where random() < 0.5", []string{"f"}}, {"set verify = off", nil},
 			{"with x as (select random() r from t) select count(*) from x", []string{"62"}},
 			{"with x as (select random() r from t), y as (select * from x) select count(*) from y", []string{"62"}},
-			{"with x as (select random() r from t) select count(*) from x join x y on x.r = y.r", []string{"!0A000"}},
+			{"with x as (select random() r from t) select count(*) from x join x y on x.r = y.r", []string{"62"}},
 			{"create table coins (i int, side text default case floor(random() * 2) when 0 then 'head' when 1 then 'tail' end)", nil},
 			{"insert into coins select i from generate_series(1, 60) i", nil}, {"select distinct side from coins order by side", []string{"head", "tail"}},
 			{"select proname, provolatile from pg_proc where proname in ('random', 'sqrt') order by proname limit 2", []string{"random|v", "sqrt|i"}},

@@ -28,6 +28,10 @@ func (c *compiler) aggregate(a *plan.Aggregate, need needs) (operator, layout, e
 	if err != nil {
 		return nil, from, err
 	}
+	growsWithRows := func(g compiledAggregate) bool { return len(g.order) > 0 || g.Func.Gathers() }
+	if len(a.Group) > 0 && slices.ContainsFunc(aggs, growsWithRows) && plan.Volatile(a.Input) { // see partitionInput
+		in = rereadable(in, from)
+	}
 	if in, err = c.precomputeArguments(in, &from, aggs); err != nil {
 		return nil, from, err
 	}

@@ -30,11 +30,12 @@ func (c *compiler) chunks(p *plan.Chunks, need needs) (operator, layout, error) 
 		in = func(r *run) cursor { return selectColumns(all(r), from) }
 	}
 	result := neededOutputs(p, need)
-	small, err := compile(c.ctx, p.Small, result, layout{})
+	small, err := c.nested(p.Small, result)
 	if err != nil {
 		return nil, layout{}, err
 	}
-	large := sync.OnceValues(func() (*Program, error) { return Compile(p.Large, result) })
+	later := c.later()
+	large := sync.OnceValues(func() (*Program, error) { return later.nested(p.Large, result) })
 	first, err := c.demand(p.First)
 	spare := c.addReusable()
 	return func(r *run) cursor {

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"context"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
@@ -17,14 +18,34 @@ func Compile(r plan.Rel, result []plan.ID) (*Program, error) {
 // CompileContext is like Compile. It stops when ctx ends, and returns its error.
 func CompileContext(ctx context.Context, r plan.Rel, result []plan.ID) (_ *Program, err error) {
 	defer interrupt.Catch(&err)
-	return compile(ctx, r, result, layout{})
-}
-
-// compile compiles a query that can refer to the columns outer of an outer row.
-func compile(ctx context.Context, r plan.Rel, result []plan.ID, outer layout) (*Program, error) {
-	c := &compiler{ctx: ctx, outer: outer}
+	c := &compiler{ctx: ctx}
 	c.beginRowByRow(r)
 	return c.program(r, result)
+}
+
+// nested compiles a program that runs as part of that of c, and refers to no outer row.
+func (c *compiler) nested(r plan.Rel, result []plan.ID) (*Program, error) {
+	return c.compileWithin(c.inner(), r, result)
+}
+
+// inner returns a compiler for a program that runs as part of that of c.
+func (c *compiler) inner() *compiler {
+	return &compiler{ctx: c.ctx, nesting: nesting{depth: c.depth + 1, with: c.with}}
+}
+
+// later returns a compiler at the same place as c, for a nested program that a run compiles when it needs it.
+func (c *compiler) later() *compiler { return &compiler{ctx: context.Background(), nesting: c.nesting} }
+
+// compileWithin compiles a plan by a result of c.inner.
+func (c *compiler) compileWithin(inner *compiler, r plan.Rel, result []plan.ID) (*Program, error) {
+	inner.beginRowByRow(r)
+	if c.singleRows != nil && inner.singleRows == nil && plan.CallsBelow(r)&plan.CallsNextval != 0 { // a limit out here can end it
+		inner.markSingleRows(r)
+	}
+	p, err := inner.program(r, result)
+	c.noteReads(inner.reads...)
+	c.spoolUse = max(c.spoolUse, inner.spoolUse)
+	return p, err
 }
 
 // program compiles a plan with the given result columns.
@@ -38,7 +59,7 @@ func (c *compiler) program(r plan.Rel, result []plan.ID) (*Program, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Program{root: op, rels: c.rels, sizes: c.sizes}
+	p := &Program{root: op, rels: c.rels, sizes: c.sizes, depth: c.depth, reads: c.reads, spoolUse: c.spoolUse}
 	for _, id := range result {
 		at, err := l.find(id)
 		if err != nil {
@@ -47,6 +68,12 @@ func (c *compiler) program(r plan.Rel, result []plan.ID) (*Program, error) {
 		p.results, p.kinds = append(p.results, at), append(p.kinds, l.kinds[at])
 	}
 	return p, nil
+}
+
+// A compiledRel is an operator with the layout of its rows.
+type compiledRel struct {
+	op operator
+	layout
 }
 
 // A compiledScan is a scan of the program, with its access path.
@@ -137,8 +164,11 @@ func kindOf(t value.Type) value.Kind {
 // the columns that it must return.
 func (c *compiler) rel(r plan.Rel, need needs) (operator, layout, error) {
 	interrupt.Check(c.ctx)
+	if kept, ok := c.ofCaller[r]; ok {
+		return func(r *run) cursor { return kept.op(r.caller) }, layout{slices.Clone(kept.ids), slices.Clone(kept.kinds)}, nil
+	}
 	if c.needsSpool(r) {
-		op, l, err := c.spool(r, need)
+		op, l, err := c.spooled(r, need)
 		return c.paced(r, op, &l, 0), l, err
 	}
 	at := len(c.rels)
@@ -198,6 +228,10 @@ func (c *compiler) operator(r plan.Rel, need needs) (operator, layout, error) {
 		return c.recursive(r)
 	case *plan.WorkingTable:
 		return c.workingTable(r)
+	case *plan.With:
+		return c.withQuery(r, need)
+	case *plan.Shared:
+		return c.sharedRows(r, need)
 	case *plan.WithParams:
 		return c.withParams(r, need)
 	case *plan.Fallback:

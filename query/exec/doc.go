@@ -27,7 +27,8 @@
 // # Correlated subqueries
 //
 // A subquery or LATERAL item that the optimizer has not turned into a join runs for each outer row.
-// Parts of it that do not depend on the outer row run once, and their rows are kept: see spool. ANY
+// Parts of it that do not depend on the outer row run once, and a spool keeps their rows, as it does
+// those of a WITH query: see sharedQuery. ANY
 // and ALL of an uncorrelated subquery are evaluated with a hash table of its rows.
 //
 // # Top N
@@ -54,6 +55,7 @@
 //   - INTERSECT and EXCEPT partition both sides as well.
 //   - A window partition is written in pages, of which functions load those where a frame begins and
 //     ends.
+//   - A spool writes the pages for which it has no memory.
 //   - Cached results of subqueries are dropped and computed again.
 //
 // A batch ends at about 1 MiB of texts, or after one row that is wider. Expressions that build long texts are

@@ -20,11 +20,12 @@ var errMissedGoal = errors.New("exec: the plan for the first rows has read too m
 // fallback compiles an operator that tries one plan before another. It compiles the second when that is needed.
 func (c *compiler) fallback(f *plan.Fallback, need needs) (operator, layout, error) {
 	result, reportIndex := neededOutputs(f, need), len(c.rels)-1
-	try, err := compile(c.ctx, f.Try, result, layout{})
+	try, err := c.nested(f.Try, result)
 	if err != nil {
 		return nil, layout{}, err
 	}
-	full, l := sync.OnceValues(func() (*Program, error) { return Compile(f.Full, result) }), layout{result, try.kinds}
+	later := c.later()
+	full, l := sync.OnceValues(func() (*Program, error) { return later.nested(f.Full, result) }), layout{result, try.kinds}
 	return func(r *run) cursor {
 		return lazyCursor(func() (cursor, error) {
 			first, rows := new(nestedRun), newWorkingRows(r, &l, reportIndex)
@@ -68,9 +69,13 @@ func (c *compiler) withParams(w *plan.WithParams, need needs) (operator, layout,
 		}
 	}
 	result := neededOutputs(w, need)
-	p, err := compile(c.ctx, w.Input, result, layout{})
+	p, err := c.nested(w.Input, result)
 	if err != nil {
 		return nil, layout{}, err
+	}
+	p.ownParams = outerRowParams
+	if slices.ContainsFunc(w.Values, func(v *plan.Expr) bool { return v.Op != plan.Column }) {
+		p.ownParams = otherParams
 	}
 	return func(r *run) cursor {
 		return lazyCursor(func() (cursor, error) {

@@ -112,8 +112,21 @@ func (c *compiler) gatherOp(g *plan.Gather, need needs) (*gatherOp, error) {
 	if err := c.gatherInputs(o, g); err != nil {
 		return nil, err
 	}
-	o.compileWithInputs = sync.OnceValues(func() (*Program, error) { return Compile(g.Inline(), result) })
+	later := c.later()
+	o.compileWithInputs = sync.OnceValues(func() (*Program, error) { return o.compileInline(later, result) })
 	return o, nil
+}
+
+// compileInline compiles the fragment together with its inputs. The volatile ones have begun to run, so it reads their kept rows.
+func (o *gatherOp) compileInline(c *compiler, result []plan.ID) (*Program, error) {
+	inner := c.inner()
+	inner.ofCaller = map[plan.Rel]compiledRel{}
+	for i, s := range o.Sent {
+		if plan.Volatile(s) {
+			inner.ofCaller[s] = compiledRel{o.inputs[i], o.layouts[i]}
+		}
+	}
+	return c.compileWithin(inner, o.Inline(), result)
 }
 
 // gatherInputs compiles the parameters and the relations that a Gather sends along with its fragment.
@@ -133,6 +146,9 @@ func (c *compiler) gatherInputs(o *gatherOp, g *plan.Gather) error {
 		op, l, err := c.rel(s, all)
 		if err != nil {
 			return err
+		}
+		if plan.Volatile(s) { // it may turn out to be too large to send
+			op = rereadable(op, l)
 		}
 		o.inputs, o.layouts = append(o.inputs, op), append(o.layouts, l)
 	}

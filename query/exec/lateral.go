@@ -11,18 +11,22 @@ type subquery struct {
 	*Program
 	// outerColumns are the columns of the outer row that it refers to.
 	outerColumns []expr
+	shared       *sharedQuery // nil unless a spool keeps its rows
 }
 
 // run runs the query with the values of one outer row.
 func (q *subquery) run(r *run, outer []value.Value, visit func(*batch.Batch) error) error {
+	if q.shared != nil {
+		return q.shared.visitRows(r, outer, visit)
+	}
 	n := q.begin(r.ctx, r.input, outer)
-	n.outermost = r.outermostRun()
+	n.outermost, n.caller = r.outermostRun(), r
 	return q.runToEnd(n, visit)
 }
 
 // compileSubquery compiles a query that can refer to the columns of l.
 func (c *compiler) compileSubquery(r plan.Rel, result []plan.ID, l *layout) (*subquery, error) {
-	outer, q := layout{}, &subquery{}
+	inner, q := c.inner(), &subquery{}
 	for _, id := range plan.ReferencedColumns(r) {
 		if l.index(id) < 0 && c.outer.index(id) < 0 {
 			continue // a column of the query itself
@@ -31,11 +35,16 @@ func (c *compiler) compileSubquery(r plan.Rel, result []plan.ID, l *layout) (*su
 		if err != nil {
 			return nil, err
 		}
-		outer.add(id, e.kind)
+		boundAt := inner.depth
+		if l.index(id) < 0 {
+			boundAt = c.boundAt[c.outer.index(id)]
+		}
+		inner.outer.add(id, e.kind)
+		inner.boundAt = append(inner.boundAt, boundAt)
 		q.outerColumns = append(q.outerColumns, e)
 	}
 	var err error
-	q.Program, err = compile(c.ctx, r, result, outer)
+	q.Program, err = c.compileWithin(inner, r, result)
 	return q, err
 }
 

@@ -64,7 +64,7 @@ func (c *compiler) lookup(j *plan.Lookup, need needs) (operator, layout, error) 
 			result = append(result, id)
 		}
 	}
-	if o.pairs, err = Compile(&join, result); err != nil {
+	if o.pairs, err = c.nested(&join, result); err != nil {
 		return nil, layout{}, err
 	}
 	o.reportIndex = len(c.rels)
@@ -148,7 +148,8 @@ func (l *lookupIter) nextBatch() (err error) {
 		}
 	}
 	l.inner = l.pairs.begin(withProbes(l.r.ctx, probes), &in, nil)
-	if l.inner.parent = l.r; l.r.counts != nil {
+	l.inner.parent, l.inner.caller = l.r, l.r
+	if l.r.counts != nil {
 		l.inner.counts = l.r.counts[l.reportIndex:]
 	}
 	l.matches = selectColumns(l.pairs.root(l.inner), l.pairs.results)

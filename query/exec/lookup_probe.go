@@ -88,7 +88,7 @@ func withProbes(ctx context.Context, probes []probeInput) context.Context {
 // probe compiles an operator that reads the rows that the current batch of a lookup join can match.
 func (c *compiler) probe(p *plan.Probe, need needs) (operator, layout, error) {
 	result := neededOutputs(p, need)
-	program, err := compile(c.ctx, p.Input, result, layout{})
+	program, err := c.nested(p.Input, result)
 	if err != nil {
 		return nil, layout{}, err
 	}

@@ -21,6 +21,11 @@ type Program struct {
 	rels    []plan.Rel   // in the order of their compilation, which is that of Report
 	sizes   sizes
 	idle    idleRuns
+
+	depth     int // of its nesting
+	ownParams paramSource
+	reads     []*sharedQuery // the With operators around it whose rows it reads
+	spoolUse  spoolUse
 }
 
 // sizes counts the buffers that a run needs.
@@ -67,6 +72,8 @@ type Input struct {
 	Variables Variables
 	// Report receives what the operators do, unless it is nil.
 	Report *Report
+	// Spools keeps rows for other runs of the statement. If it is nil, each run computes its own.
+	Spools *Spools
 
 	stream   *Stream        // nil unless the run is one
 	chunk    *workingRows   // the rows of a plan.Chunk
@@ -106,10 +113,14 @@ type run struct {
 	nested       *nestedRun    // the last of beginNested, which links to those before
 	counts       []Counts      // by operator; nil without a report
 	bloomFilters map[int]bloom // complete Bloom filters
-	// outermost is the run of the outermost query, nil in that run itself. Its spools keep rows for the
-	// subqueries.
+	// caller is the run that has started this one; may be nil. depth and ownParams are those of the program.
+	caller    *run
+	depth     int
+	ownParams paramSource
+	spools    map[spoolKey]*spool // those of which it is the home
+	memos     map[*subquery]*memo // of their subqueries
+	// outermost is the run of the outermost query, nil in that run itself.
 	outermost     *run
-	spools        map[*spool]*spooledRows
 	workingTables map[plan.ID]*workingRows // by working table, in the outermost run
 	keysFor       *run                     // the run for whose systemRead this one computes keys; may be nil
 	reusedBuffers
@@ -180,6 +191,7 @@ func (p *Program) begin(ctx context.Context, in *Input, outer []value.Value) *ru
 // initRun sets the context, the input and the outer row of r, and returns r.
 func (p *Program) initRun(ctx context.Context, r *run, in *Input, outer []value.Value) *run {
 	r.ctx, r.poller, r.input, r.outer = ctx, interrupt.NewPoller(ctx), in, outer
+	r.depth, r.ownParams = p.depth, p.ownParams
 	if in.Report != nil {
 		r.counts = in.Report.counts(p)
 	}
@@ -232,7 +244,7 @@ func (n *nestedRun) begin(p *Program, r *run, in *Input) cursor {
 		n.nextFunc = n.next
 	}
 	n.program, n.run = p, p.begin(r.ctx, in, nil)
-	n.run.parent = r
+	n.run.parent, n.run.caller = r, r
 	n.rows = p.root(n.run)
 	return n.nextFunc
 }
@@ -267,7 +279,7 @@ func (r *run) beginNested(p *Program, in *Input) cursor { return r.addNested().b
 func (r *run) beginSubquery(p *Program, outer []value.Value) cursor {
 	n := r.addNested()
 	n.program, n.run = p, p.begin(r.ctx, r.input, outer)
-	n.run.outermost, n.run.parent = r.outermostRun(), r
+	n.run.outermost, n.run.parent, n.run.caller = r.outermostRun(), r, r
 	n.rows = p.root(n.run)
 	return n.next
 }
@@ -302,6 +314,9 @@ func (p *Program) RunAdmitted(ctx context.Context, in *Input, a Admitter, visit 
 	if r.ownInput = *in; in.Memory != nil || in.MemoryBytes != 0 {
 		r.budget = newBudget(in)
 		r.ownInput.budget, r.budget.admitter = &r.budget, a
+	}
+	if in.Spools != nil {
+		r.caller = in.Spools.enter(ctx, in)
 	}
 	return p.runToEnd(p.initRun(ctx, r, &r.ownInput, nil), visit)
 }
@@ -344,12 +359,15 @@ func (p *Program) eachBatch(r *run, visit func(*batch.Batch) error) error {
 type compiler struct {
 	ctx context.Context //nolint:containedctx // it lives for one call; may be nil
 	sizes
+	nesting
+	reads           []*sharedQuery // see Program
+	spoolUse        spoolUse
+	ofCaller        map[plan.Rel]compiledRel // operators that run in the calling program instead
 	outer           layout
 	rels            []plan.Rel
 	filteredColumns []filteredColumn    // filters for the operators compiled next
 	constants       map[*plan.Expr]expr // constants and parameters: see constant
 	scans           []compiledScan
-	spooled         bool    // an operator above is a spool
 	metered         bool    // the expression that is being compiled needs no meter of its own
 	perCode         bool    // it is part of one that is evaluated once for each dictionary code
 	precomputed     plan.ID // the number of columns that precompute has added

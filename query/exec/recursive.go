@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"cmp"
+
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
@@ -117,11 +119,15 @@ func (s *recursion) beginStep() error {
 	s.publishWorkingTable()
 	p := s.recursiveTerm.Program
 	n := p.begin(s.r.ctx, s.r.input, rowValues(of, 0))
+	n.caller = s.r
 	n.outermost, n.parent = s.r.outermostRun(), s.r // the parent releases its memory if a LIMIT ends the query
 	s.term = nestedRun{program: p, run: n, rows: p.root(n)}
 	s.step = s.term.next
 	return nil
 }
+
+// outermostRun returns the run of the outermost query, which keeps the working tables.
+func (r *run) outermostRun() *run { return cmp.Or(r.outermost, r) }
 
 // publishWorkingTable makes the rows of the last step those that the recursive term reads.
 func (s *recursion) publishWorkingTable() {

@@ -1,158 +1,154 @@
 package exec
 
 import (
+	"context"
+
 	"github.com/phantomdb/phantomdb/query/batch"
-	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
-// A spool is an operator in a correlated subquery that does not depend on the outer row. It keeps its
-// rows in memory for the next outer row, as long as they fit.
+// A spool keeps the rows of a query for any number of readers. It runs the query as far as one of them has asked.
 type spool struct {
-	in     operator
-	layout layout
+	spiller
+	layout *layout
+	start  func() cursor // of the query
+	source cursor        // nil before the first read
+	// readsAll says that the first read takes all rows, because the spool outlives the run of the query.
+	readsAll bool
+
+	pages []spoolPage // only the last one grows
+	ended bool
+	err   error // why it has ended; a reader meets it after the rows before
 }
 
-// needsSpool reports whether to cache the rows of an operator in a correlated subquery: it runs fragments on other
-// nodes, its rows are the same for each outer row, and it is not below a spool.
-func (c *compiler) needsSpool(r plan.Rel) bool {
-	if len(c.outer.ids) == 0 || c.spooled || !hasGather(r) || plan.Volatile(r) || plan.ReadsWorkingTable(r) {
-		return false
+// A spoolPage has about a batch of rows, in memory or in the temporary file.
+type spoolPage struct {
+	store   *columnStore // nil once it is spilled
+	spilled *spillStream
+}
+
+// fill adds the next rows of the query, or notes its end.
+func (s *spool) fill() {
+	if s.source == nil {
+		s.source = s.start()
 	}
-	for _, id := range plan.ReferencedColumns(r) {
-		if c.outer.index(id) >= 0 {
-			return false
+	for {
+		b, err := s.source()
+		if b != nil && err == nil {
+			err = s.add(b)
+		}
+		if err == nil {
+			err = s.r.ctx.Err()
+		}
+		s.ended, s.err = b == nil || err != nil, err
+		if s.ended || !s.readsAll {
+			return
 		}
 	}
-	return true
 }
 
-// hasGather reports whether an operator runs fragments on other nodes.
-func hasGather(r plan.Rel) bool {
-	if _, ok := r.(*plan.Gather); ok {
-		return true
+// add appends the rows of a batch. The last page counts like a batch in flight; it is reserved or spilled when the next one begins.
+func (s *spool) add(b *batch.Batch) error {
+	if len(s.pages) == 0 {
+		s.pages = []spoolPage{{store: newColumnStore(s.layout)}}
 	}
-	for _, in := range r.Inputs() {
-		if hasGather(in) {
-			return true
+	last := &s.pages[len(s.pages)-1]
+	if full := last.store; full.rows > 0 && (full.rows+b.Len() > batch.Size || full.bytes >= batchBytes) {
+		if !s.tryGrowTo(s.used + full.bytes) {
+			to := s.newStream(s.layout)
+			if err := to.add(&batch.Batch{Rows: full.rows, Columns: full.columns}); err != nil {
+				return err
+			}
+			if err := to.finish(); err != nil {
+				return err
+			}
+			*last = spoolPage{spilled: to}
+		}
+		s.pages = append(s.pages, spoolPage{store: newColumnStore(s.layout)})
+	}
+	s.pages[len(s.pages)-1].store.append(b.Columns, b.SelectedRows())
+	return nil
+}
+
+// read returns a cursor of all rows.
+func (s *spool) read() cursor {
+	r := &spoolReader{spool: s, vectors: make([]batch.Vector, len(s.layout.ids))}
+	for i := range r.vectors {
+		r.out.Columns = append(r.out.Columns, &r.vectors[i])
+	}
+	return r.next
+}
+
+// A spoolReader is a position in a spool.
+type spoolReader struct {
+	*spool
+	page, row int
+	fromDisk  cursor // of the page; nil unless it is being read from the file
+	vectors   []batch.Vector
+	out       batch.Batch
+}
+
+func (r *spoolReader) next() (*batch.Batch, error) {
+	for {
+		switch {
+		case r.fromDisk != nil:
+			b, err := r.fromDisk()
+			if err != nil {
+				return nil, err
+			}
+			if b == nil {
+				r.page, r.fromDisk = r.page+1, nil
+				continue
+			}
+			skipped := min(r.row, b.Rows) // it has read these while the page was in memory
+			r.row -= skipped
+			if skipped < b.Rows {
+				return r.slice(b.Columns, skipped, b.Rows), nil
+			}
+		case r.page < len(r.pages) && r.pages[r.page].store == nil:
+			r.fromDisk = r.pages[r.page].spilled.read()
+		case r.page < len(r.pages) && r.row < r.pages[r.page].store.rows:
+			store, from := r.pages[r.page].store, r.row
+			r.row = store.rows
+			return r.slice(store.columns, from, store.rows), nil
+		case r.page+1 < len(r.pages):
+			r.page, r.row = r.page+1, 0
+		case r.ended:
+			return nil, r.err
+		default:
+			r.fill()
 		}
 	}
-	return false
 }
 
-// spool compiles r below a spool, which caches its rows for later outer rows.
-func (c *compiler) spool(r plan.Rel, need needs) (operator, layout, error) {
-	// Filters that the operators above derive for one outer row do not hold for the next.
-	filters := c.filteredColumns
-	c.spooled, c.filteredColumns = true, nil
-	root, system := c.root, c.system
-	c.root, c.system = r, nil // neither do their keys for system relations
-	in, l, err := c.rel(r, need)
-	c.root, c.system = root, system
-	c.spooled, c.filteredColumns = false, filters
-	s := &spool{in, l}
-	return s.begin, l, err
-}
-
-// outermostRun returns the run of the outermost query, which keeps the rows of spools.
-func (r *run) outermostRun() *run {
-	if r.outermost != nil {
-		return r.outermost
+// slice returns a range of rows without a copy.
+func (r *spoolReader) slice(columns []*batch.Vector, from, to int) *batch.Batch {
+	for i, v := range columns {
+		r.vectors[i] = v.Slice(from, to)
 	}
+	r.out.Rows = to - from
+	return &r.out
+}
+
+// Spools keeps the rows that several runs of one statement share: those of its plans for RETURNING and ON CONFLICT, which run for each row, and
+// of its WITH queries that change rows. The zero value is ready. It is for one goroutine, and must be closed.
+type Spools struct{ home run }
+
+// enter returns the run that holds the spools, for a run with some input.
+func (s *Spools) enter(ctx context.Context, in *Input) *run {
+	r := &s.home
+	if r.input == nil {
+		r.budget = newBudget(in)
+		r.ownInput = Input{Memory: in.Memory, Disk: in.Disk, budget: &r.budget}
+		r.input, r.depth = &r.ownInput, statementDepth
+	}
+	r.ctx = ctx
 	return r
 }
 
-// spooledRows are the rows of a spool.
-type spooledRows struct {
-	reservation
-	rows       *columnStore
-	pages      []batch.Batch // all rows; nil: not complete
-	started    bool          // a run has started to read them
-	overflowed bool          // they do not fit in memory
-}
-
-// begin returns the rows of the input. The first complete execution keeps them in memory for all later ones;
-// if they do not fit, each execution reads the input again.
-func (s *spool) begin(r *run) cursor {
-	home := r.outermostRun()
-	k := home.spools[s]
-	if k == nil {
-		if home.spools == nil {
-			home.spools = map[*spool]*spooledRows{}
-		}
-		k = &spooledRows{reservation: reservation{r: home}}
-		home.spools[s] = k
-	}
-	switch {
-	case k.overflowed:
-		return s.in(r)
-	case k.pages != nil:
-		return k.read()
-	}
-	k.rows = newColumnStore(&s.layout)
-	next := k.record(s.in(r))
-	if !k.started { // the first outer row: perhaps the query above only ever needs some of the rows
-		k.started = true
-		return next
-	}
-	var from cursor
-	return func() (*batch.Batch, error) {
-		for from == nil {
-			b, err := next()
-			switch {
-			case err != nil:
-				return nil, err
-			case k.overflowed:
-				from = s.in(r)
-			case b == nil:
-				from = k.read()
-			}
-		}
-		return from()
-	}
-}
-
-// record returns a cursor that passes on the rows of next and keeps a copy of them, until they exceed memory.
-func (k *spooledRows) record(next cursor) cursor {
-	return func() (*batch.Batch, error) {
-		b, err := next()
-		if err != nil || k.overflowed {
-			return b, err
-		}
-		if b == nil {
-			k.splitIntoPages()
-			return nil, nil
-		}
-		if k.rows.append(b.Columns, b.SelectedRows()); !k.tryGrowTo(k.rows.bytes) {
-			k.overflowed, k.rows = true, nil
-			k.setReserved(0)
-		}
-		return b, nil
-	}
-}
-
-// splitIntoPages splits the rows into batches.
-func (k *spooledRows) splitIntoPages() {
-	k.pages = make([]batch.Batch, 0, k.rows.rows/batch.Size+1)
-	for from := 0; from < k.rows.rows; from += batch.Size {
-		to := min(from+batch.Size, k.rows.rows)
-		page := batch.Batch{Rows: to - from, Columns: make([]*batch.Vector, len(k.rows.columns))}
-		for i, v := range k.rows.columns {
-			some := v.Slice(from, to)
-			page.Columns[i] = &some
-		}
-		k.pages = append(k.pages, page)
-	}
-}
-
-// read returns a cursor of the kept rows.
-func (k *spooledRows) read() cursor {
-	left := k.pages
-	return func() (*batch.Batch, error) {
-		if len(left) == 0 {
-			return nil, nil
-		}
-		b := &left[0]
-		left = left[1:]
-		return b, nil
+// Close frees the rows. s may be nil.
+func (s *Spools) Close() {
+	if s != nil {
+		s.home.release()
+		s.home = run{}
 	}
 }

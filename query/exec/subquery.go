@@ -23,6 +23,7 @@ func (c *compiler) subquery(x *plan.Expr, l *layout) (expr, error) {
 	if err != nil {
 		return expr{}, err
 	}
+	c.keepRows(q, x, result)
 	depends, fixed := q.outerColumns, true // and, with ANY and ALL, on the left operand
 	for _, a := range x.Args {
 		e, err := c.expr(a, l)
@@ -45,7 +46,7 @@ func (c *compiler) subquery(x *plan.Expr, l *layout) (expr, error) {
 		return q.anyOrAll(r, outer, x, values[len(q.outerColumns)])
 	}
 	k := kindOf(x.Type)
-	if fixed {
+	if fixed && (q.shared == nil || len(x.Args) == 0) { // otherwise a set of the values serves all runs
 		return c.fixedValue(k, func(r *run) (value.Value, error) {
 			of, err := evalAll(depends, r, &oneRow, batch.All(1))
 			if err != nil {
@@ -71,14 +72,16 @@ func (c *compiler) correlatedSubquery(x *plan.Expr, q *subquery, depends []expr,
 		}
 		out, known := &r.scratch[to], &r.fixed[place]
 		out.Reset(k, b.Rows)
-		if among && !known.known && len(rows) > 0 {
-			known.known = true
-			if known.members, err = q.collectValues(r, rowValues(of[:at1], rows[0]), &known.share); err != nil {
+		set, home := q.memo(r, place)
+		if among && !set.known && len(rows) > 0 {
+			set.share.r = home
+			if set.members, err = q.collectValues(r, rowValues(of[:at1], rows[0]), &set.share); err != nil {
 				return nil, err
 			}
+			set.known = true
 		}
-		if known.members != nil {
-			known.members.compare(x, of[at1], rows, out)
+		if set.members != nil {
+			set.members.compare(x, of[at1], rows, out)
 			return out, nil
 		}
 		if known.results == nil {

@@ -21,7 +21,6 @@ type subqueryValues struct {
 // collectValues runs the subquery and collects its values. It returns nil if they do not fit in memory.
 func (q *subquery) collectValues(r *run, outer []value.Value, keep *reservation) (*subqueryValues, error) {
 	m := &subqueryValues{table: newHashTable(q.kinds[:1])}
-	keep.r = r
 	err := q.run(r, outer, func(b *batch.Batch) error {
 		if !m.add(b.Columns[0], b.SelectedRows(), keep) {
 			return errTooLarge

@@ -62,7 +62,7 @@ func (c *compiler) systemKey(k plan.SystemKey) (compiled systemKey, err error) {
 		return compiled, err
 	}
 	result := k.Source.Outputs()[:1] // any ID serves, as the projection has no other column
-	inner := &compiler{ctx: c.ctx, outer: c.outer, system: c.system}
+	inner := &compiler{ctx: c.ctx, outer: c.outer, nesting: c.nesting, system: c.system}
 	compiled.source, err = inner.program(&plan.Project{Input: k.Source, Columns: []plan.Computed{{ID: result[0], Expr: k.Value}}}, result)
 	return compiled, err
 }

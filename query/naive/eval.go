@@ -104,7 +104,7 @@ func (e *evaluator) subquery(x *plan.Expr) (value.Value, error) {
 		if list, err = e.rows(x.Sub); err != nil {
 			return null, err
 		}
-		if plan.Volatile(x.Sub) && !plan.Correlated(x.Sub) { // it runs once, and would have other rows the next time
+		if plan.Volatile(x.Sub) && !e.varies(x.Sub) { // it runs once, and would have other rows the next time
 			e.once[x] = list
 		}
 	}

@@ -33,7 +33,7 @@ func Answer(ctx context.Context, q *plan.Query, in Input) ([][]value.Value, erro
 
 // answer is Answer that reports to a verification, which may be nil.
 func answer(ctx context.Context, q *plan.Query, in Input, v *verification) ([][]value.Value, error) {
-	e := &evaluator{ctx: ctx, in: in, verification: v, frame: make([]value.Value, q.Last+1), once: map[*plan.Expr][][]value.Value{}, working: map[plan.ID][][]value.Value{}, enough: map[*plan.Recursive]int64{}}
+	e := &evaluator{ctx: ctx, in: in, verification: v, frame: make([]value.Value, q.Last+1), once: map[*plan.Expr][][]value.Value{}, working: map[plan.ID][][]value.Value{}, enough: map[*plan.Recursive]int64{}, shared: map[plan.ID]*sharedRows{}}
 	list, err := e.rows(q.Rel)
 	if err != nil {
 		return nil, err
@@ -63,6 +63,7 @@ type evaluator struct {
 	// of rows after which one can stop.
 	working map[plan.ID][][]value.Value
 	enough  map[*plan.Recursive]int64
+	shared  map[plan.ID]*sharedRows
 
 	verification *verification // nil except in Verify
 }
@@ -108,6 +109,10 @@ func (e *evaluator) rows(r plan.Rel) ([][]value.Value, error) {
 		return e.setOperation(r)
 	case *plan.Recursive:
 		return e.recursive(r)
+	case *plan.With:
+		return e.with(r)
+	case *plan.Shared:
+		return e.sharedRows(r)
 	case *plan.WorkingTable:
 		return e.working[r.Table], nil
 	}

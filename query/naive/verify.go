@@ -76,8 +76,9 @@ type verification struct {
 
 // belowProjections returns the operator that determines the number and the order of an operator's rows.
 func belowProjections(r plan.Rel) plan.Rel {
-	if p, ok := r.(*plan.Project); ok {
-		return belowProjections(p.Input)
+	switch r.(type) {
+	case *plan.Project, *plan.With:
+		return belowProjections(r.Inputs()[0])
 	}
 	return r
 }

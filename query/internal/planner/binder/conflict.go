@@ -82,7 +82,9 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 	if err != nil {
 		return nil, err
 	}
-	c.rows = row
+	_, update := plan.Definitions(c.Update.Rows.Rel)
+	b.shared = shareWithStage(b.shared, update)
+	c.Update.Rows.Rel, c.rows = plan.Define(b.shared, update), row
 	return c, nil
 }
 

@@ -13,8 +13,8 @@
 // FROM items and CTEs to column IDs. Aggregates, window functions and set-returning functions cannot be computed where they are
 // written. The scope collects them, the expression gets a reference to a new column, and bindSelect adds the operators later.
 //
-// The result has no implicit parts: each cast is an expression, each call names one overload, and views and CTEs are
-// expanded. Many constructs become simpler ones, so the optimizer and the executor need not know them. For example,
+// The result has no implicit parts: each cast is an expression, each call names one overload, and views are
+// expanded. So is a CTE, unless its references share its rows. Many constructs become simpler ones, so the optimizer and the executor need not know them. For example,
 // BETWEEN becomes two comparisons, DISTINCT ON a window function, and grouping sets a union.
 //
 // # How DDL is bound
@@ -28,7 +28,7 @@
 //
 //	queries         query, select, values, setoperation, distinct, limit, locking, selectseries, subqueryresult, output
 //	FROM            from, scope, keyfacts, view, functionfrom, userfunctionfrom, tablesample
-//	WITH            with, recursive, selfreference, searchcycle, modifyingcte
+//	WITH            with, with_rows, recursive, selfreference, searchcycle, modifyingcte
 //	grouping        group, aggregate, groupingsets, groupingcall, hypothetical, window
 //	expressions     expr, operation, operator, case, in, pattern, row, clockliteral
 //	types           types, typename, cast, character, collation, domain, enum, oid, typeof, typehint, textsearch

@@ -40,16 +40,9 @@ func (b *binder) fromTable(s *scope, r *pgquery.RangeVar, views viewAccess) (pla
 	if r.Schemaname == "" {
 		for level := s; level != nil; level = level.outer {
 			if c := level.ctes[r.Relname]; c != nil {
-				if c.repeated {
-					b.repeated++
-					defer func() { b.repeated-- }()
-				}
 				rel, out, err := b.cteRows(c)
 				if err != nil {
 					return nil, nil, err
-				}
-				if c.noteReference(r) && plan.Volatile(rel) { // each reference would have other rows
-					return nil, nil, b.unsupported(r, "a WITH query that calls volatile functions and is used several times")
 				}
 				src, err := b.aliasedSource(out, r.Relname, r.Alias, slices.Clone(c.columns), b.positionOf(r.Location))
 				return rel, []*source{src}, err

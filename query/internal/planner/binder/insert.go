@@ -75,7 +75,7 @@ func (b *binder) bindInsert(s *pgquery.InsertStmt) (*Change, error) {
 	b.requireOnTarget(t, catalog.MayInsert)
 	stmtScope := &scope{}
 	if s.WithClause != nil {
-		if err := b.bindWith(stmtScope, s.WithClause, topLevelWith); err != nil {
+		if err := b.bindWithOfChange(stmtScope, s, s.WithClause); err != nil {
 			return nil, err
 		}
 	}
@@ -326,6 +326,7 @@ func (b *binder) completeChange(c *Change, all []namedColumn) (err error) {
 	for _, n := range all {
 		c.Rows.Columns = append(c.Rows.Columns, plan.Output{Name: n.name, ID: n.id, Type: n.typ, From: n.from})
 	}
+	c.Rows.Rel = plan.Define(b.shared, c.Rows.Rel)
 	c.Rows.Params, err = b.parameterTypes()
 	c.Rows.Last, c.Rows.Facts, c.Rows.Tables, c.Rows.Within = b.lastID, b.facts, b.tables, b.subqueriesLock
 	c.readsTarget = b.readsTarget

@@ -114,7 +114,7 @@ func (b *binder) bindMergedRows(s *pgquery.MergeStmt) (*changedRows, error) {
 	b.names.addTarget(s.Relation, t)
 	in := &scope{}
 	if s.WithClause != nil {
-		if err := b.bindWith(in, s.WithClause, topLevelWith); err != nil {
+		if err := b.bindWithOfChange(in, s, s.WithClause); err != nil {
 			return nil, err
 		}
 	}

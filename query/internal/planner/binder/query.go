@@ -125,7 +125,11 @@ type binder struct {
 	lastID       plan.ID
 	depth        int
 	nodes        int
-	// repeated is how many of the CTEs that are being bound have several references.
+	// deepest is the most that depth has been, also within the CTEs that were read. placedNodes counts the plans of CTEs where they are placed.
+	deepest, placedNodes int
+	// shared are the rows that the references to the CTEs of a change share.
+	shared []*plan.With
+	// repeated is above 0 within a subquery of SET for several columns.
 	repeated int
 	// systemColumns are the system columns whose names occur in the statement.
 	systemColumns *[]systemColumn
@@ -191,17 +195,17 @@ func (b *binder) newID() plan.ID {
 	return b.lastID
 }
 
-// enter counts one more level of nesting and one more bound expression or query, and fails if a limit is exceeded. CTEs
-// count at each reference.
+// enter counts one more level of nesting and one more bound expression or query, and fails if a limit is exceeded.
 func (b *binder) enter() error {
 	interrupt.Check(b.ctx)
 	b.depth++
+	b.deepest = max(b.deepest, b.depth)
 	b.nodes++
 	return b.checkComplexity()
 }
 
 // maxNodes returns how many expressions and queries the statement may have: plan.MaxNodes, plus one for each byte of its
-// text. So only copies, such as those of CTEs, can exceed the limit.
+// text. So only copies, such as those of views, can exceed the limit.
 func (b *binder) maxNodes() int { return plan.MaxNodes + len(b.sql) }
 
 // checkComplexity returns an error if the statement exceeds a limit.
@@ -211,7 +215,7 @@ func (b *binder) checkComplexity() error {
 	}
 	if limit := b.maxNodes(); b.nodes > limit {
 		return sqlstate.New(sqlstate.StatementTooComplex, "statement is too complex").
-			With(fmt.Sprintf("It has more than %d parts.", limit), "A WITH query counts once for each reference to it.")
+			With(fmt.Sprintf("It has more than %d parts.", limit), "A view, or a WITH query that is NOT MATERIALIZED, counts once for each reference to it.")
 	}
 	return nil
 }
@@ -266,7 +270,7 @@ func (b *binder) query(outer *scope, s *pgquery.SelectStmt, opts queryOptions) (
 		if opts.outermost {
 			level = topLevelWith
 		}
-		if err := b.bindWith(withScope, s.WithClause, level); err != nil {
+		if err := b.bindWith(withScope, s, s.WithClause, level); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -300,7 +304,10 @@ func (b *binder) query(outer *scope, s *pgquery.SelectStmt, opts queryOptions) (
 	if l, limited := rel.(*plan.Limit); limited && opts.outermost && plan.HasSkipLocked(b.locks) {
 		rel, out = b.deferLimit(l, out)
 	}
-	return rel, out, err
+	if err != nil {
+		return nil, nil, err
+	}
+	return plan.Define(withScope.shared, rel), out, nil
 }
 
 // sortResult binds the ORDER BY of a set operation or of VALUES, which only sees the columns out of the result. Neither can lock rows.

@@ -10,21 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/system"
 )
 
-// cteRows binds the query of a CTE, or a recursive query's reference to itself.
-func (b *binder) cteRows(c *cte) (plan.Rel, []namedColumn, error) {
-	switch {
-	case c.working != nil:
-		rel, out := b.workingTable(c)
-		return rel, out, nil
-	case c.recursive != "":
-		return b.recursiveQuery(c)
-	}
-	if result := b.resultFor(c.query); result != nil && len(result.Columns) == 0 {
-		return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "a WITH query that is referred to does not have a RETURNING clause")
-	}
-	return b.query(c.scope, c.query, queryOptions{})
-}
-
 // workingTable returns a scan of the working table of a recursive CTE, the rows of the last iteration, with new column
 // IDs.
 func (b *binder) workingTable(c *cte) (plan.Rel, []namedColumn) {
@@ -54,7 +39,7 @@ func (b *binder) recursiveQuery(c *cte) (plan.Rel, []namedColumn, error) {
 	defer b.leave()
 	withScope := &scope{outer: c.scope}
 	if c.query.WithClause != nil {
-		if err := b.bindWith(withScope, c.query.WithClause, nestedWith); err != nil {
+		if err := b.bindWith(withScope, c.query, c.query.WithClause, nestedWith); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -70,10 +55,16 @@ func (b *binder) recursiveQuery(c *cte) (plan.Rel, []namedColumn, error) {
 		r.Columns, p.Columns = append(r.Columns, out[i].id), append(p.Columns, plan.Computed{ID: b.newID(), Expr: e})
 	}
 	if r.First = p; hasTraversal(c.definition) {
-		return b.traversingQuery(c, withScope, r, p, out)
+		rel, out, err := b.traversingQuery(c, withScope, r, p, out)
+		if err != nil {
+			return nil, nil, err
+		}
+		return plan.Define(withScope.shared, rel), out, nil
 	}
-	r.Next, err = b.bindRecursiveTerm(c, withScope, c.query.Rarg, &recursion{r.Table, out})
-	return r, out, err
+	if r.Next, err = b.bindRecursiveTerm(c, withScope, c.query.Rarg, &recursion{r.Table, out}); err != nil {
+		return nil, nil, err
+	}
+	return plan.Define(withScope.shared, r), out, nil
 }
 
 // bindRecursiveTerm binds q, the second term of c, which returns columns like those of the working table.

@@ -20,6 +20,8 @@ type scope struct {
 	outer   *scope
 	sources []*source
 	ctes    map[string]*cte
+	// shared are those of the scope's own CTEs whose references share their rows.
+	shared []*plan.With
 	// groups collects aggregates. It is nil where they are not allowed.
 	groups *groups
 	// series collects set-returning functions. It is nil where they are not allowed.
@@ -101,30 +103,24 @@ func (s *scope) origin(e *plan.Expr) system.Place {
 	return system.Place{}
 }
 
-// A cte is a common table expression. It is bound at each reference.
+// A cte is a common table expression.
 type cte struct {
 	query   *pgquery.SelectStmt
 	columns []string
 	scope   *scope // in which it is defined
-	// repeated is true if it may have more than one reference.
-	repeated bool
+	// rel and out are the bound query, nil if it has run before the statement. nodes and depth measure it with the CTEs that it reads.
+	rel          plan.Rel
+	out          []namedColumn
+	nodes, depth int
+	// shared has the rows if the references share them. If it is nil, isPlaced says that a reference has taken rel.
+	shared   *plan.With
+	isPlaced bool
 	// recursive is the name of a query that refers to itself, and at its location. working is set for that reference.
 	recursive string
 	at        int32
 	working   *recursion
 	// definition is the syntax tree of a recursive query, with its SEARCH and CYCLE.
 	definition *pgquery.CommonTableExpr
-	// first is the first reference that was bound. It may be bound several times itself.
-	first *pgquery.RangeVar
-}
-
-// noteReference records r if it is the first reference to the CTE that is bound. It reports whether another reference
-// was the first.
-func (c *cte) noteReference(r *pgquery.RangeVar) bool {
-	if c.first == nil {
-		c.first = r
-	}
-	return c.first != r
 }
 
 // resolveColumn resolves a column by its name, and by its table name if source is not empty. It searches the

@@ -24,7 +24,8 @@ type Stages struct {
 // StagesOf cuts the plan of a change. Most changes have only a source, which is c.Rows.
 func StagesOf(c *Change) Stages {
 	s, params := Stages{Source: c.Rows, Triggers: c.before}, c.Rows.Params
-	if c.returningInput != nil && plan.OwnCalls(c.Rows.Rel)&(plan.CallsWriter|plan.CallsEffect|plan.CallsNextval) != 0 {
+	_, top := plan.Definitions(c.Rows.Rel)
+	if c.returningInput != nil && plan.OwnCalls(top)&(plan.CallsWriter|plan.CallsEffect|plan.CallsNextval) != 0 {
 		s.Source, s.Returning = cutChange(c, s.Source, c.returningInput, params)
 	}
 	if c.triggerInput != nil {
@@ -39,8 +40,9 @@ func StagesOf(c *Change) Stages {
 func cutChange(c *Change, q *plan.Query, at *plan.Project, params []value.Type) (below, above *plan.Query) {
 	versions := c.versionColumns()
 	lower, upper, row := *q, *q, &plan.Values{Rows: make([][]*plan.Expr, 1)}
-	lower.Rel, lower.Columns = at, nil
-	upper.Rel, upper.Params = plan.Replace(q.Rel, at, row), slices.Clone(params)
+	shared, rel := plan.Definitions(q.Rel)
+	lower.Columns = nil
+	upper.Rel, upper.Params = plan.Replace(rel, at, row), slices.Clone(params)
 	needed := append(plan.ReferencedColumns(upper.Rel), q.Outputs()...)
 	for i, column := range at.Columns {
 		if i >= versions && (!slices.Contains(needed, column.ID) || slices.Contains(row.Columns, column.ID)) {
@@ -53,6 +55,8 @@ func cutChange(c *Change, q *plan.Query, at *plan.Project, params []value.Type) 
 		lower.Columns, upper.Params = append(lower.Columns, plan.Output{ID: column.ID, Type: t}), append(upper.Params, t)
 		row.Columns, row.Rows[0] = append(row.Columns, column.ID), append(row.Rows[0], &plan.Expr{Op: plan.Param, Type: t, N: len(upper.Params)})
 	}
+	shared = shareWithStage(shared, upper.Rel)
+	lower.Rel, upper.Rel = plan.Define(shared, at), plan.Define(shared, upper.Rel)
 	return &lower, &upper
 }
 

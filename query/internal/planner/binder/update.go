@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
@@ -22,7 +23,7 @@ func BindUpdate(schema *catalog.Schema, sql string, s *pgquery.UpdateStmt, param
 }
 
 func (b *binder) bindUpdate(s *pgquery.UpdateStmt) (*Change, error) {
-	w, err := b.bindChangedRows(catalog.Update, s.Relation, s.WithClause, s.FromClause, s.WhereClause)
+	w, err := b.bindChangedRows(catalog.Update, s, s.FromClause)
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +146,7 @@ func BindDelete(schema *catalog.Schema, sql string, s *pgquery.DeleteStmt, param
 }
 
 func (b *binder) bindDelete(s *pgquery.DeleteStmt) (*Change, error) {
-	w, err := b.bindChangedRows(catalog.Delete, s.Relation, s.WithClause, s.UsingClause, s.WhereClause)
+	w, err := b.bindChangedRows(catalog.Delete, s, s.UsingClause)
 	if err != nil {
 		return nil, err
 	}
@@ -165,9 +166,18 @@ func (w *changedRows) others() *scope {
 	return &scope{ctes: w.scope.ctes, sources: w.scope.sources[1:]}
 }
 
+// A rowChange is an UPDATE or a DELETE.
+type rowChange interface {
+	proto.Message
+	GetRelation() *pgquery.RangeVar
+	GetWithClause() *pgquery.WithClause
+	GetWhereClause() *pgquery.Node
+}
+
 // bindChangedRows binds the table, WITH, FROM or USING, and WHERE of an UPDATE or DELETE. It records
 // the privilege that the change e needs.
-func (b *binder) bindChangedRows(e catalog.Event, r *pgquery.RangeVar, with *pgquery.WithClause, from []*pgquery.Node, cond *pgquery.Node) (*changedRows, error) {
+func (b *binder) bindChangedRows(e catalog.Event, statement rowChange, from []*pgquery.Node) (*changedRows, error) {
+	r, with, cond := statement.GetRelation(), statement.GetWithClause(), statement.GetWhereClause()
 	t, err := b.changedTable(r, e)
 	if err != nil {
 		return nil, err // even if a CTE has the same name
@@ -192,7 +202,7 @@ func (b *binder) bindChangedRows(e catalog.Event, r *pgquery.RangeVar, with *pgq
 	}
 	s.sources = sources
 	if with != nil {
-		if err := b.bindWith(s, with, topLevelWith); err != nil {
+		if err := b.bindWithOfChange(s, statement, with); err != nil {
 			return nil, err
 		}
 	}

@@ -2,19 +2,16 @@ package binder
 
 import (
 	"slices"
-	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// A CTE that only reads is not materialized: its query is bound again at each reference, like a view. PostgreSQL evaluates
-// a CTE with several references once, so all of them must see the same rows here too. Hence such a CTE must not call
-// volatile functions, and its LIMIT, DISTINCT ON and window functions get a total order (makeDeterministic).
-// Data-modifying CTEs are in modifyingcte.go, recursive ones in recursive.go.
+// The rows of a CTE that only reads are in with_rows.go, data-modifying CTEs in modifyingcte.go, and recursive ones in recursive.go.
 
 // A withLevel says whether a WITH clause belongs to the statement itself. Only then can its queries change rows.
 type withLevel uint8
@@ -24,18 +21,26 @@ const (
 	topLevelWith
 )
 
-// bindWith binds the CTEs of a WITH clause.
-func (b *binder) bindWith(s *scope, w *pgquery.WithClause, level withLevel) error {
+// bindWith binds the CTEs of w, the WITH clause of a statement. The caller must define s.shared above its plan.
+func (b *binder) bindWith(s *scope, statement proto.Message, w *pgquery.WithClause, level withLevel) error {
 	order, err := b.dependencyOrder(w)
 	if err != nil {
 		return err
 	}
+	references := countReferences(statement, w)
 	for _, i := range order {
-		if w, err = b.bindCTE(s, w, i, level); err != nil {
+		if w, err = b.bindCTE(s, w, i, references[i], level); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// bindWithOfChange is bindWith for a statement that changes rows. completeChange defines the shared rows.
+func (b *binder) bindWithOfChange(s *scope, statement proto.Message, w *pgquery.WithClause) error {
+	err := b.bindWith(s, statement, w, topLevelWith)
+	b.shared = s.shared
+	return err
 }
 
 // dependencyOrder returns the positions of the queries of a WITH clause in the order in which they are bound. With RECURSIVE, a query
@@ -97,7 +102,7 @@ func referencedCTEs(w *pgquery.WithClause, e *pgquery.CommonTableExpr) map[strin
 
 // bindCTE binds the i-th query of a WITH clause, and adds it to the scope. It returns the clause, with a placeholder
 // for the query if that modifies data.
-func (b *binder) bindCTE(s *scope, w *pgquery.WithClause, i int, level withLevel) (*pgquery.WithClause, error) {
+func (b *binder) bindCTE(s *scope, w *pgquery.WithClause, i, references int, level withLevel) (*pgquery.WithClause, error) {
 	e := w.Ctes[i].GetCommonTableExpr()
 	q, recursive, err := e.Ctequery.GetSelectStmt(), false, error(nil)
 	if q == nil {
@@ -114,8 +119,7 @@ func (b *binder) bindCTE(s *scope, w *pgquery.WithClause, i int, level withLevel
 	if s.ctes[e.Ctename] != nil {
 		return w, sqlstate.New(sqlstate.DuplicateAlias, "WITH query name %q specified more than once", e.Ctename).At(b.positionOf(e.Location))
 	}
-	// The name occurs at the definition and at each reference. Counting it in the text can overestimate, which is safe.
-	c := &cte{query: q, repeated: strings.Count(strings.ToLower(b.sql), strings.ToLower(e.Ctename)) > 2}
+	c := &cte{query: q}
 	if recursive {
 		c.recursive, c.at, c.definition = e.Ctename, e.Location, e
 	}
@@ -123,8 +127,7 @@ func (b *binder) bindCTE(s *scope, w *pgquery.WithClause, i int, level withLevel
 		c.columns = append(c.columns, n.GetString_().GetSval())
 	}
 	// It can refer to earlier CTEs.
-	definingScope := *s
-	c.scope = &definingScope
+	c.scope = &scope{outer: s.outer, ctes: s.ctes}
 	next := make(map[string]*cte, len(s.ctes)+1)
 	for name, old := range s.ctes {
 		next[name] = old
@@ -134,11 +137,5 @@ func (b *binder) bindCTE(s *scope, w *pgquery.WithClause, i int, level withLevel
 	if b.resultFor(q) != nil {
 		return w, nil // it has been bound, and may have no columns
 	}
-	// An unused CTE has to be valid as well.
-	_, out, err := b.cteRows(c)
-	if err == nil && len(c.columns) > len(out) {
-		err = sqlstate.New(sqlstate.InvalidColumnReference, "WITH query %q has %d columns available but %d columns specified", e.Ctename, len(out), len(c.columns)).
-			At(b.positionOf(e.Location))
-	}
-	return w, err
+	return w, b.bindRows(s, c, e, references)
 }

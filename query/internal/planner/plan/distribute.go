@@ -147,6 +147,8 @@ type distributor struct {
 	outer Rel
 	// probeDepth is the number of lookup joins whose right side is being planned.
 	probeDepth int
+	// rowParams is how many of the last params stand for outer columns.
+	rowParams  int
 	inFallback bool // it is planning Fallback.Full
 	// subqueries are those that it has distributed. nestedOperators counts against maxNestedOperators.
 	subqueries      map[subqueryKey]Rel
@@ -262,6 +264,8 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 		return &c, nil
 	case *Recursive:
 		return r.rebuild(d.gatherRows), nil
+	case *With:
+		return r.of(d.gatherRows(r.Input), d.gatherRows(r.Query)), nil
 	}
 	return Map(r, d.distributeSubqueries), nil
 }
@@ -309,7 +313,7 @@ func (d *distributor) needsRow(e *Expr, in Rel) (needs bool) {
 	e.Walk(func(e *Expr) bool {
 		if e.Sub != nil && !needs {
 			canFail := mayReject(e.Sub, true) || e.Op == Scalar && !isUniqueOn(e.Sub, nil, false)
-			needs = Volatile(e.Sub) || CallsBelow(e.Sub)&CallsReader != 0 || canFail && (isSingleRow(in) || d.rows != nil && d.rows(in) <= fewMatches)
+			needs = HasEffect(e.Sub) || CallsBelow(e.Sub)&CallsReader != 0 || canFail && (isSingleRow(in) || d.rows != nil && d.rows(in) <= fewMatches)
 		}
 		return !needs
 	})

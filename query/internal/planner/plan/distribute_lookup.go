@@ -229,8 +229,10 @@ func isSelective(r Rel) bool {
 		return true
 	case *Lookup:
 		return r.Keys != nil && readsEntriesOf(r.Left, r.Scan().Table) && isSelective(r.Left)
-	case *Project, *Aggregate, *Window, *Sort, *Limit:
+	case *Project, *Aggregate, *Window, *Sort, *Limit, *With:
 		return isSelective(r.Inputs()[0])
+	case *Shared:
+		return r.selective
 	case *Join:
 		if r.On == nil || r.Lateral || r.Kind == Full {
 			return false

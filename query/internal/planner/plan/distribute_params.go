@@ -44,8 +44,9 @@ func (d *distributor) perOuterRow(r Rel) Rel {
 
 // distributeWithParams distributes the input of a result of parameterize.
 func (d *distributor) distributeWithParams(w *WithParams) Rel {
-	defer func(params int) { d.params = params }(d.params)
+	defer func(params, rowParams int) { d.params, d.rowParams = params, rowParams }(d.params, d.rowParams)
 	d.params += len(w.Values)
+	d.rowParams += len(w.Values)
 	return &WithParams{d.gatherRows(w.Input), w.Values}
 }
 
@@ -54,7 +55,7 @@ func (d *distributor) parameterize(r Rel) *WithParams {
 	var own ColumnSet
 	own.addAllOutputs(r)
 	w := new(WithParams)
-	w.Input = Map(r, func(e *Expr) *Expr {
+	w.Input = Map(markIndependent(r, OuterColumns(r), d.params-d.rowParams), func(e *Expr) *Expr {
 		return RewriteDeep(e, func(e *Expr) *Expr {
 			if e.Op == Let {
 				own.Add(e.ID)

@@ -71,6 +71,9 @@ func (s *streamer) stream(r Rel) (_ Rel, paged bool) {
 		if in, paged := s.stream(r.Input); paged {
 			return rebuild(r, func(Rel) Rel { return in }, s.distributor.distributeSubqueries), true
 		}
+	case *With:
+		in, paged := s.stream(r.Input)
+		return r.of(in, s.distributor.gatherRows(r.Query)), paged
 	case *Set:
 		if r.Kind == Union {
 			left, leftPaged := s.stream(r.Left)

@@ -158,7 +158,7 @@ func (e *Estimator) estimate(r Rel) float64 {
 		return e.window(r)
 	case *ProjectSet:
 		return e.Rows(r.Input) * e.projectSetFanout(r)
-	case *Sort, *WithParams, *Pages, *While, *Fallback:
+	case *Sort, *WithParams, *Pages, *While, *Fallback, *With:
 		return e.Rows(r.Inputs()[0])
 	case *Chunks:
 		return e.Rows(r.Input) * e.Rows(r.Small) / r.rows
@@ -174,6 +174,8 @@ func (e *Estimator) estimate(r Rel) float64 {
 		return e.recursive(r)
 	case *WorkingTable:
 		return e.workingTable(r)
+	case *Shared:
+		return e.shared(r)
 	case *SystemScan:
 		return e.systemScan(r)
 	case *Values:

@@ -87,15 +87,17 @@ func (t Test) Not() Test {
 
 // An Expr is an expression. It is immutable once it is part of a plan.
 type Expr struct {
-	Op    Op
-	Type  value.Type
-	Args  []*Expr
-	ID    ID
-	N     int
-	Test  Test
-	Value value.Value
-	Func  *function.Scalar
-	Sub   Rel
+	Op   Op
+	Type value.Type
+	Args []*Expr
+	ID   ID
+	N    int
+	Test Test
+	// independent is for IsIndependent.
+	independent bool
+	Value       value.Value
+	Func        *function.Scalar
+	Sub         Rel
 	// At is the expression's position in the statement for errors, in characters from 1. It is 0 if there is
 	// none.
 	At int

@@ -33,8 +33,9 @@ func optimize(ctx context.Context, q *Query, k *OptimizerInput) *Query {
 	o.estimator.ctx = ctx
 	c := *q
 	c.Columns = slices.Clone(q.Columns)
-	if q.Procedures && CallsBelow(q.Rel)&CallsReader != 0 {
-		c.Rel = inlineConstantLets(pinRepeatedCalls(q.Rel))
+	c.Rel = inlineSoleReaders(q.Rel)
+	if q.Procedures && CallsBelow(c.Rel)&CallsReader != 0 {
+		c.Rel = inlineConstantLets(pinRepeatedCalls(c.Rel))
 	}
 	simplify := func() {
 		o.aliases = make([]ID, o.lastID+1)
@@ -78,7 +79,8 @@ type optimizer struct {
 	estimator   *Estimator
 	consumer    joinConsumer // for the next call of orderJoins
 	bindIndexes IndexBinder
-	searcher    *distributor // see pathFinder
+	searcher    *distributor       // see pathFinder
+	shared      map[ID]sharedFacts // of the With operators that it has simplified
 	// copied counts the operators that occur a second time in the plan.
 	copied int
 	// subqueryJoins counts the correlated subqueries that it has tried to turn into joins.

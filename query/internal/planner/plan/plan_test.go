@@ -161,7 +161,13 @@ func TestLimits(t *testing.T) {
 		to := "a" + string(rune('0'+(i+1)%10)) + strings.Repeat("_", (i+1)/10)
 		many += ", " + to + " as (select p.x from " + from + " p, " + from + " q)"
 	}
-	require.Equal(t, sqlstate.StatementTooComplex, sqlstate.Of(bind(many+" select 1")))
+	require.NoError(t, bind(many+" select 1"), "the references share the rows")
+	require.Equal(t, sqlstate.StatementTooComplex, sqlstate.Of(bind(strings.ReplaceAll(many, " as (", " as not materialized (")+" select 1")))
+	var chain strings.Builder
+	for i := range 2000 {
+		fmt.Fprintf(&chain, ", a%d as (select x from a%d)", i+1, i)
+	}
+	require.Equal(t, sqlstate.StatementTooComplex, sqlstate.Of(bind("with a0 as (select 1 as x)"+chain.String()+" select 1")))
 	// So is one whose parts come more often in a plan, if each level multiplies those below.
 	for _, form := range []string{"(%s between 0 and 1)::int", "(%s between symmetric 0 and 1)::int", "(0 between symmetric 1 and %s)::int", "(%s in (0, 1))::int", "nullif(%s, 5)", "case %s when 1 then 2 when 3 then 5 end"} {
 		e := "1"
@@ -177,7 +183,7 @@ func TestLimits(t *testing.T) {
 func TestConditionsDoNotGrow(t *testing.T) {
 	sql := "select 1 as x"
 	for range 60 {
-		sql = "select x + x as x from (" + sql + " offset 0) s"
+		sql = "select x + x as x from (" + sql + ") s"
 	}
 	sql = strings.Replace(sql, "select 1 as x", "select x from (values (1::numeric), (0)) v (x)", 1)
 	list, err := parse.Parse("select x from (" + sql + ") s where x > 0")

@@ -76,10 +76,13 @@ func CallsOf(e *Expr) (calls Calls) {
 // OwnCalls returns the calls in the expressions of an operator.
 func OwnCalls(r Rel) (calls Calls) {
 	EachExpr(r, func(e *Expr) { calls |= CallsOf(e) })
-	if g, ok := r.(*Gather); ok {
-		for _, e := range g.Given {
+	switch r := r.(type) {
+	case *Gather:
+		for _, e := range r.Given {
 			calls |= CallsOf(e)
 		}
+	case *Shared: // any reader can be the first
+		calls |= r.calls
 	}
 	return calls
 }
@@ -110,7 +113,8 @@ func RunsRowByRow(r Rel) bool {
 
 // showsSequenceOrder implements RunsRowByRow for nextval. sequences collects the arguments of the calls.
 func showsSequenceOrder(r Rel, limited bool, sequences *[]*Expr) (shows bool) {
-	if _, isList := r.(*Values); isList { // it computes row after row anyway
+	switch r.(type) {
+	case *Values, *Shared: // a list computes row after row anyway, and the calls of shared rows are in their With
 		return limited && OwnCalls(r)&CallsNextval != 0
 	}
 	EachExpr(r, func(e *Expr) {
@@ -222,7 +226,8 @@ func Scans(r Rel, table uint32) (found bool) {
 // OwnReads is Reads for an operator without its inputs.
 func OwnReads(r Rel) bool {
 	_, isScan := r.(*Scan)
-	return isScan || OwnCalls(r)&CallsReader != 0 || subqueriesScan(r)
+	shared, _ := r.(*Shared)
+	return isScan || (shared != nil && shared.reads) || OwnCalls(r)&CallsReader != 0 || subqueriesScan(r)
 }
 
 // subqueriesScan reports whether Reads is true for a subquery in the expressions of an operator.
@@ -256,8 +261,11 @@ func SoleExpression(q *Query) *Expr {
 
 // LimitRows returns the first n rows of a query. The limit goes below projections, as a LIMIT clause would.
 func LimitRows(r Rel, n int) Rel {
-	if p, ok := r.(*Project); ok {
-		return &Project{Input: LimitRows(p.Input, n), Columns: p.Columns}
+	switch r := r.(type) {
+	case *Project:
+		return &Project{Input: LimitRows(r.Input, n), Columns: r.Columns}
+	case *With:
+		return r.of(LimitRows(r.Input, n), r.Query)
 	}
 	return &Limit{Input: r, Count: &Expr{Op: Constant, Type: value.Type{Kind: value.Int8}, Value: value.NewInt(value.Int8, int64(n))}}
 }

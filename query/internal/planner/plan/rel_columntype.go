@@ -61,6 +61,10 @@ func ColumnType(r Rel, id ID) value.Type {
 		if i := slices.Index(r.Columns, id); i >= 0 {
 			return r.Types[i]
 		}
+	case *Shared:
+		if i := slices.Index(r.Columns, id); i >= 0 {
+			return r.Types[i]
+		}
 	case *SystemScan:
 		if i := slices.Index(r.Columns, id); i >= 0 {
 			return r.Types[i]

@@ -132,6 +132,8 @@ func rebuild(r Rel, rel func(Rel) Rel, fn func(*Expr) *Expr) Rel {
 		return &c
 	case *Recursive:
 		return r.rebuild(rel)
+	case *With:
+		return r.of(rel(r.Input), rel(r.Query))
 	case *Probe:
 		c := *r
 		c.Input = rel(r.Input)

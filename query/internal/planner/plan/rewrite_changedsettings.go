@@ -22,7 +22,9 @@ type settingRewriter struct {
 	query    *Query
 	current  func(*Expr) *Expr
 	compared ColumnSet // the columns in the conditions of the query
-	err      error
+	// sharedCalls has the With operators whose queries have calls that countCalls counts.
+	sharedCalls ColumnSet
+	err         error
 }
 
 // FollowSettingChanges rewrites a bound query, so that its expressions see the settings that it has changed before them. current returns
@@ -37,6 +39,15 @@ func FollowSettingChanges(q *Query, current func(*Expr) *Expr) error {
 
 // countCalls counts the calls in a plan that may read or change a setting. It also fills w.compared.
 func (w *settingRewriter) countCalls(r Rel) (n int) {
+	if shared, ok := r.(*Shared); ok && w.sharedCalls.Has(shared.From) {
+		return 1
+	}
+	if with, ok := r.(*With); ok {
+		if n = w.countCalls(with.Query); n > 0 {
+			w.sharedCalls.Add(with.ID)
+		}
+		return n + w.countCalls(with.Input)
+	}
 	EachExpr(r, func(e *Expr) {
 		if hasCondition(r) {
 			w.compared.addReferences(e)
@@ -65,6 +76,9 @@ func (w *settingRewriter) rewrite(r Rel, isAfter bool) Rel {
 		return w.readAtStart(r)
 	case calls&ChangesSettings == 0:
 		return r
+	}
+	if with, ok := r.(*With); ok { // its query runs at the place of the first reader, which may follow any change
+		return with.of(w.rewrite(with.Input, isAfter), w.rewrite(pinSetters(with.Query), isAfter || CallsBelow(with.Input)&ChangesSettings != 0))
 	}
 	if first, rest := w.splitFirstChange(r); first != nil {
 		r = sequencedJoin(pinSetters(first), rest)
@@ -207,7 +221,10 @@ func (w *settingRewriter) splitFirstChange(r Rel) (first, rest Rel) {
 	// With several rows the rest runs for each. That does not pay for a function that merely is volatile and has a join condition, for which
 	// PostgreSQL has no fixed order either.
 	first, rest = w.splitJoinInput(r, func(in Rel) bool { return setsConfigBeforeRows(in) || !OutputSet(in).Intersects(w.compared) })
-	if first == nil || Volatile(rest) || !Volatile(Map(rest, w.everywhere)) {
+	if first == nil || Volatile(rest) {
+		return nil, nil
+	}
+	if !Volatile(Map(rest, w.everywhere)) && !SharedIn(rest).Intersects(w.sharedCalls) {
 		return nil, nil
 	}
 	return first, rest

@@ -20,6 +20,9 @@ func (w *settingRewriter) splitChangeInSubquery(f *Filter) (first, rest Rel) {
 				if first != nil || !hasExactlyOneRow(part) || (e.Op == Scalar && CallsBelow(part)&(CallsSetConfig|CallsSetter) == 0) {
 					return part
 				}
+				if !SharedIn(part).isSubsetOf(SharedIn(e.Sub)) { // it must stay below its With
+					return part
+				}
 				first = part
 				return w.outerRow(part, part == e.Sub)
 			})

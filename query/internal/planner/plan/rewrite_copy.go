@@ -41,7 +41,9 @@ func (o *optimizer) assignNewIDs(r Rel, mapping map[ID]ID) {
 		for _, id := range r.Columns {
 			add(id)
 		}
-	case *Values, *SystemScan:
+	case *With:
+		add(r.ID)
+	case *Values, *SystemScan, *Shared:
 		for _, id := range r.Outputs() {
 			add(id)
 		}
@@ -142,6 +144,13 @@ func (to columnMapping) rel(r Rel) Rel {
 		return c
 	case *WorkingTable:
 		return &WorkingTable{Table: to.id(c.Table), Columns: to.ids(c.Columns), Types: c.Types}
+	case *With:
+		c.ID = to.id(c.ID)
+		return c
+	case *Shared:
+		n := *c
+		n.From, n.Columns = to.id(c.From), to.ids(c.Columns)
+		return &n
 	default:
 		return c
 	}

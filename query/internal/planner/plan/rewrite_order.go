@@ -34,8 +34,10 @@ func isSorted(r Rel) bool {
 	switch r := r.(type) {
 	case *Sort:
 		return true
-	case *Filter, *Project, *ProjectSet, *Limit:
+	case *Filter, *Project, *ProjectSet, *Limit, *With:
 		return isSorted(r.Inputs()[0])
+	case *Shared:
+		return r.sorted
 	case *Window: // the Sort of any other is its own
 		return len(r.By)+len(r.Keys) == 0 && isSorted(r.Input)
 	case *Join:
@@ -53,8 +55,10 @@ func isList(r Rel) bool {
 		return len(r.Rows) > 1
 	case *ProjectSet, *Recursive, *WorkingTable:
 		return true
-	case *Filter, *Project, *Limit:
+	case *Filter, *Project, *Limit, *With:
 		return isList(r.Inputs()[0])
+	case *Shared:
+		return r.list
 	case *Window:
 		return len(r.By) == 0 && (len(r.Keys) > 0 || isList(r.Input))
 	case *Join:
@@ -95,7 +99,7 @@ func (o *optimizer) exposeKeys(r Rel) ([]Key, Rel) {
 			return o.withoutTies(keys, withInput(r, in))
 		}
 		return keys, withInput(r, in)
-	case *Filter, *Limit:
+	case *Filter, *Limit, *With:
 		keys, in := o.exposeKeys(r.Inputs()[0])
 		return keys, withInput(r, in)
 	case *Project:
@@ -237,7 +241,7 @@ func showsInputOrder(r Rel, required bool) bool {
 	switch r := r.(type) {
 	case *Limit:
 		return required || !r.isBarrier()
-	case *Window, *Recursive:
+	case *Window, *Recursive, *With:
 		return true
 	case *Aggregate:
 		return slices.ContainsFunc(r.Aggs, func(a Aggregation) bool { return a.dependsOnOrder() })

@@ -57,6 +57,8 @@ func prune(r Rel, need ColumnSet) Rel {
 		return r.prune(need)
 	case *Recursive:
 		return r.rebuild(pruneAll)
+	case *With:
+		return r.of(prune(r.Input, need), pruneAll(r.Query))
 	case *SystemScan:
 		return r.prune(need)
 	case *Values:

@@ -57,6 +57,8 @@ func push(ctx context.Context, r Rel, conds []*Expr, nullRejected ColumnSet) Rel
 		return r.push(ctx, conds)
 	case *Set:
 		return r.push(ctx, conds)
+	case *With:
+		return r.of(push(ctx, r.Input, conds, nullRejected), push(ctx, r.Query, nil, nil))
 	case *Recursive: // a condition on the result does not hold for the rows that lead to it
 		return addFilter(r.rebuild(func(in Rel) Rel { return push(ctx, in, nil, nil) }), conds)
 	}

@@ -51,6 +51,12 @@ func (o *optimizer) simplifyOperator(r Rel) Rel {
 		return o.set(r)
 	case *Recursive:
 		return r.simplify(o)
+	case *With:
+		return o.with(r)
+	case *Shared:
+		c := *r
+		c.sharedFacts = o.shared[r.From]
+		return &c
 	case *Values:
 		return Map(r, o.expr)
 	}
@@ -302,7 +308,7 @@ func (r *Aggregate) dropIfUnique() Rel {
 	return r
 }
 
-// limit simplifies a limit, and removes one without an effect.
+// limit simplifies a limit. One that removes no row stays as a fence, as in PostgreSQL.
 func (o *optimizer) limit(r *Limit) Rel {
 	c := &Limit{Input: o.simplify(r.Input)}
 	if r.Count != nil {
@@ -316,8 +322,10 @@ func (o *optimizer) limit(r *Limit) Rel {
 		}
 	}
 	switch {
-	case c.Count == nil && c.Offset == nil:
+	case c.Count == nil && c.Offset == nil && isEmpty(c.Input):
 		return c.Input
+	case c.Count == nil && c.Offset == nil:
+		return Fence(c.Input)
 	case c.Count != nil && c.Count.Op == Constant && c.Count.Value.Int() == 0 && c.Offset == nil:
 		return emptyRel(c.Input)
 	case o.locksRows: // SKIP LOCKED needs the limit at the top

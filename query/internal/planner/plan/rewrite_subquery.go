@@ -47,6 +47,8 @@ func hasExactlyOneRow(r Rel) bool {
 		return r.One
 	case *Values:
 		return len(r.Rows) == 1
+	case *Shared:
+		return r.exactlyOne
 	}
 	return false
 }

@@ -42,6 +42,10 @@ func isUniqueOn(r Rel, given ColumnSet, nulls bool) bool {
 		return r.Count != nil && r.Count.Op == Constant && r.Count.Value.Int() <= 1 || isUniqueOn(r.Input, given, nulls)
 	case *Values:
 		return len(r.Rows) <= 1
+	case *With:
+		return isUniqueOn(r.Input, given, nulls)
+	case *Shared:
+		return r.atMostOne
 	}
 	return false
 }

@@ -73,6 +73,8 @@ func (o *optimizer) unnest(r Rel, ordered bool) Rel {
 		return &c
 	case *Recursive:
 		return r.rebuild(unnestInput)
+	case *With:
+		return r.of(unnestInput(r.Input), unnestInput(r.Query))
 	}
 	return r
 }

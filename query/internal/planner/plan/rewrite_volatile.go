@@ -6,9 +6,7 @@ import "slices"
 // each row for which the statement evaluates it, so no phase may fold or merge calls, copy them, or move them to where
 // there are more or fewer rows. Conditions without volatile functions may still be tested before.
 //
-// A subquery that does not depend on the outer row runs once, even if it calls volatile functions. If the groups of an
-// aggregate such as string_agg exceed the memory, their input is read and its functions are called once more; the first
-// results are dropped.
+// A subquery that does not depend on the outer row runs once, even if it calls volatile functions. So does a WITH query: see With.
 
 // NeedsSessionNode reports whether the session's node must make a call of an expression for each row.
 func NeedsSessionNode(e *Expr) bool {
@@ -37,6 +35,40 @@ func (r *Filter) splitSessionConditions() (sessionConds []*Expr, others Rel) {
 // Volatile reports whether an operator or one below it calls a volatile function. Each run can then return other
 // rows.
 func Volatile(r Rel) bool { return callsVolatile(r) || slices.ContainsFunc(r.Inputs(), Volatile) }
+
+// CopiedVolatileCall returns a volatile call that occurs more often in an optimized plan than in the bound one, nil if there is none.
+func CopiedVolatileCall(bound, optimized Rel) (copied *Expr) {
+	type call struct {
+		name string
+		at   int
+	}
+	unused := map[call]int{}
+	eachVolatileCall(bound, func(e *Expr) { unused[call{e.Func.Name, e.At}]++ })
+	eachVolatileCall(optimized, func(e *Expr) {
+		key := call{e.Func.Name, e.At}
+		n, wasVolatile := unused[key] // the optimizer pins some stable calls
+		if wasVolatile && n == 0 {
+			copied = e
+		} else if wasVolatile {
+			unused[key]--
+		}
+	})
+	return copied
+}
+
+func eachVolatileCall(r Rel, visit func(*Expr)) {
+	EachExpr(r, func(e *Expr) {
+		e.Walk(func(e *Expr) bool {
+			if e.Op == Call && e.Func.Volatile {
+				visit(e)
+			}
+			return true
+		})
+	})
+	for _, in := range InputsAndSubqueries(r) {
+		eachVolatileCall(in, visit)
+	}
+}
 
 // hoistVolatileArguments computes the volatile arguments of aggregates in a projection below, once for each row. DISTINCT reads the
 // arguments of some rows again if they exceed the memory.

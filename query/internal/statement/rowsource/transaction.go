@@ -33,6 +33,8 @@ type Transaction struct {
 	Locks []plan.Lock
 	// Spool receives all result rows, unless it is nil.
 	Spool *exec.RowSpool
+	// Spools keeps the rows that the plans of a statement share. It may be nil.
+	Spools *exec.Spools
 	// Calls computes functions of the session. It is nil if there is none.
 	Calls func(ctx context.Context, f *function.Scalar, args [][]value.Value) ([]value.Value, error)
 	// CallRows runs the user-defined functions that return rows. It is nil if the plan calls no user-defined function.
@@ -244,6 +246,7 @@ func (s *Transaction) input(params []value.Value, now value.Value, report *exec.
 	return exec.Input{
 		Params: params, Now: now, Source: s, Remote: s, Format: s.Runner.Format(), Bucket: -1, Local: s.Runner.IsSingleNode(),
 		Memory: s.Runner.Memory, MemoryBytes: s.Runner.StatementBytes, Disk: s.Runner.Disk, Report: report, Calls: s.Calls, CallRows: s.CallRows,
+		Spools: s.Spools,
 	}
 }
 
