@@ -34,8 +34,8 @@ func (c *compiler) chunks(p *plan.Chunks, need needs) (operator, layout, error) 
 	if err != nil {
 		return nil, layout{}, err
 	}
-	later := c.later()
-	large := sync.OnceValues(func() (*Program, error) { return later.nested(p.Large, result) })
+	place := c.nesting
+	large := sync.OnceValues(func() (*Program, error) { return place.compiler().nested(p.Large, result) })
 	first, err := c.demand(p.First)
 	spare := c.addReusable()
 	return func(r *run) cursor {

@@ -33,8 +33,8 @@ func (c *compiler) inner() *compiler {
 	return &compiler{ctx: c.ctx, nesting: nesting{depth: c.depth + 1, with: c.with}}
 }
 
-// later returns a compiler at the same place as c, for a nested program that a run compiles when it needs it.
-func (c *compiler) later() *compiler { return &compiler{ctx: context.Background(), nesting: c.nesting} }
+// compiler returns a compiler at this place, for a nested program that a run compiles when it needs it.
+func (n nesting) compiler() *compiler { return &compiler{nesting: n} }
 
 // compileWithin compiles a plan by a result of c.inner.
 func (c *compiler) compileWithin(inner *compiler, r plan.Rel, result []plan.ID) (*Program, error) {

@@ -24,8 +24,8 @@ func (c *compiler) fallback(f *plan.Fallback, need needs) (operator, layout, err
 	if err != nil {
 		return nil, layout{}, err
 	}
-	later := c.later()
-	full, l := sync.OnceValues(func() (*Program, error) { return later.nested(f.Full, result) }), layout{result, try.kinds}
+	place := c.nesting
+	full, l := sync.OnceValues(func() (*Program, error) { return place.compiler().nested(f.Full, result) }), layout{result, try.kinds}
 	return func(r *run) cursor {
 		return lazyCursor(func() (cursor, error) {
 			first, rows := new(nestedRun), newWorkingRows(r, &l, reportIndex)

@@ -112,8 +112,8 @@ func (c *compiler) gatherOp(g *plan.Gather, need needs) (*gatherOp, error) {
 	if err := c.gatherInputs(o, g); err != nil {
 		return nil, err
 	}
-	later := c.later()
-	o.compileWithInputs = sync.OnceValues(func() (*Program, error) { return o.compileInline(later, result) })
+	place := c.nesting
+	o.compileWithInputs = sync.OnceValues(func() (*Program, error) { return o.compileInline(place.compiler(), result) })
 	return o, nil
 }
 

@@ -43,11 +43,13 @@ type Transaction struct {
 	Before txn.Command
 	// Alone runs all fragments on this node, because others lack something that the query needs.
 	Alone bool
+	// isSingleNode says that the cluster is known to be; asking reads the clock. Its place keeps the struct within the 128 bytes that a
+	// closure captures without an allocation.
+	isSingleNode bool
 	// Statistics say which tables are small. It may be nil.
 	Statistics *catalog.AllStatistics
 
-	prefetched   []prefetchedSpans
-	isSingleNode bool // known to be; asking reads the clock
+	prefetched []prefetchedSpans
 }
 
 // Changes describes the rows that a statement locks while it reads them. The zero value locks none.
