@@ -116,9 +116,6 @@ func (b *binder) arrayOperator(name string, left, right *plan.Expr, at int) (*pl
 	if left == nil || !isArrayOrVector(left) && !isArrayOrVector(right) {
 		return nil, nil
 	}
-	if name == "||" {
-		return b.concatArrays(left, right, at)
-	}
 	e, err := b.arrayFunction(name, []*plan.Expr{left, right}, at)
 	if e == nil && (err == nil || sqlstate.Of(err) == sqlstate.UndefinedFunction) {
 		err = errNoOperator(name, left, right, at)

@@ -15,21 +15,12 @@ import (
 // isDocument reports whether an expression is a json or a jsonb.
 func isDocument(e *plan.Expr) bool { return e.Kind() == value.JSON || e.Kind() == value.JSONB }
 
-// isDocumentOperator reports whether an operator is one of json or jsonb. || is that of strings or arrays unless it joins
-// two jsonb.
-func isDocumentOperator(name string, left, right *plan.Expr) bool {
-	if name == "||" {
-		return left.Kind() == value.JSONB && (right.Kind() == value.JSONB || isUntyped(right)) || isUntyped(left) && right.Kind() == value.JSONB
-	}
-	return isDocument(left) || isDocument(right)
-}
-
-// documentOperator binds an operator with an operand of type json or jsonb, other than a comparison.
+// documentOperator binds an operator with an operand of type json or jsonb, other than a comparison and ||.
 func (b *binder) documentOperator(name string, left, right *plan.Expr, at int) (*plan.Expr, error) {
 	var err error
 	written, args := name, []*plan.Expr{left, right}
 	switch name {
-	case "||", "@>", "<@":
+	case "@>", "<@":
 		for i := range args {
 			if err == nil {
 				args[i], err = b.coerce(args[i], value.Type{Kind: value.JSONB}, "operand")

@@ -215,6 +215,9 @@ func (b *binder) compare(t plan.Test, left, right *plan.Expr, at int) (*plan.Exp
 // nonComparisonOperator binds an operator that is neither a comparison nor LIKE: arithmetic, concatenation, and those
 // of bits, JSON, arrays and addresses. left is nil for a prefix operator.
 func (b *binder) nonComparisonOperator(name string, left, right *plan.Expr, at int) (*plan.Expr, error) {
+	if name == "||" && left != nil {
+		return b.concatenate(left, right, at)
+	}
 	if isOperatorFunction(name, left, right) {
 		return b.operatorFunction(name, left, right, at)
 	}
@@ -227,14 +230,11 @@ func (b *binder) nonComparisonOperator(name string, left, right *plan.Expr, at i
 	if name == "-" && left.Type == walPositionType {
 		return b.callFunction(system.WALDistance, []*plan.Expr{left, right}, at)
 	}
-	if isDocumentOperator(name, left, right) {
+	if isDocument(left) || isDocument(right) {
 		return b.documentOperator(name, left, right, at)
 	}
 	if e, err := b.arrayOperator(name, left, right, at); e != nil || err != nil {
 		return e, err
-	}
-	if name == "||" {
-		return b.concatenate(left, right, at)
 	}
 	if len(name) == 1 && strings.Contains("+-*/%^", name) {
 		return b.arithmetic(name, left, right, at)
@@ -252,14 +252,8 @@ func isOperatorFunction(name string, left, right *plan.Expr) bool {
 		return right.Kind().Info().Overloads || (name != "+" && name != "-" && name != "~")
 	case name == "@@":
 		return !isDocument(left)
-	case !left.Kind().Info().Overloads && !right.Kind().Info().Overloads:
-		return false
-	case name == "||": // strings and arrays take any other operand
-		return slices.ContainsFunc(function.Scalars(name), func(f *function.Scalar) bool {
-			return f.Args[0].Info().Overloads && accepts([]*plan.Expr{left, right}, signatureOf(f))
-		})
 	}
-	return true
+	return left.Kind().Info().Overloads || right.Kind().Info().Overloads
 }
 
 // operatorFunction binds an operator as a call of the function with its name. As in PostgreSQL, an operand of unknown type is first
@@ -413,20 +407,25 @@ func (b *binder) inferOperandType(e, known *plan.Expr, name string, errAmbiguous
 	return b.setType(e, value.Type{Kind: k})
 }
 
-// concatenate binds the || operator of text and bytea. If one operand has type text, the other one is
-// converted to text.
+// concatenate binds ||. As in PostgreSQL, an overload that takes both operands wins. Otherwise one operand must be a string, and the other
+// is converted to text.
 func (b *binder) concatenate(left, right *plan.Expr, at int) (*plan.Expr, error) {
+	if isArrayOrVector(left) || isArrayOrVector(right) {
+		return b.concatArrays(left, right, at)
+	}
 	args := []*plan.Expr{left, right}
-	bytes := left.Kind() == value.Bytea || right.Kind() == value.Bytea
-	if !bytes {
-		isString := func(e *plan.Expr) bool { return plan.IsString(e.Type) || e.Kind() == value.CIText || isUntyped(e) }
-		if !isString(left) && !isString(right) {
-			return nil, errNoOperator("||", left, right, at)
-		}
-		for i, a := range args {
-			if args[i] = b.unknownAsText(b.objectName(a)); args[i].Kind() != value.Text {
-				args[i] = plan.Convert(a, value.Type{Kind: value.Text})
-			}
+	takesBoth := func(f *function.Scalar) bool { return f.Result != value.Text && accepts(args, signatureOf(f)) }
+	isString := func(e *plan.Expr) bool { return plan.IsString(e.Type) || e.Kind() == value.CIText || isUntyped(e) }
+	switch {
+	case isString(left) && isString(right):
+	case slices.ContainsFunc(function.Scalars("||"), takesBoth):
+		return b.callFunction("||", args, at)
+	case !isString(left) && !isString(right):
+		return nil, errNoOperator("||", left, right, at)
+	}
+	for i, a := range args {
+		if args[i] = b.unknownAsText(b.objectName(a)); args[i].Kind() != value.Text {
+			args[i] = plan.Convert(a, value.Type{Kind: value.Text})
 		}
 	}
 	return b.callFunction("||", args, at)

@@ -1,0 +1,20 @@
+-- || takes an overload for both operands, or else converts the operand that is no string to text.
+create domain digest as bytea;
+create table file (name text, short varchar(5), fixed char(3), b bytea, d digest, bits bit(2), doc jsonb, words tsvector);
+insert into file values ('a.txt', 'b', 'c', '\x01ff', 'x', '01', '[1]', 'w');
+select name || b, b || name, short || b, b || fixed, name || d, d || 'n'::name, pg_typeof(b || name) from file;
+select b || b, b || '\x02', '\x02' || d, b || null, pg_typeof(b || 'x'), pg_typeof(null || d) from file;
+select name || ': ' || b, b || ': ' || name from file;
+select b || 1 from file;
+select doc || b from file;
+select array[b] || b, b || array[d::bytea] from file;
+select bits || '1', bits || name, bits || bits, doc || '2', doc || name, words || 'v', words || name, 1 || '2', '1' || '2' from file;
+prepare joined (text, bytea) as select length($1 || $2), pg_typeof($2 || $1)::text;
+execute joined ('a', 'b');
+prepare inferred as select encode(b || $1, 'hex') from file;
+execute inferred ('b');
+create view labelled as select name || b as label from file;
+select * from labelled;
+update file set name = name || b returning name;
+create function label(t text, b bytea) returns text language plpgsql as $$ begin t := t || b; return t; end $$;
+select label('a', 'b');
