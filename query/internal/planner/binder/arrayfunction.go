@@ -148,12 +148,12 @@ const maxListed = 100
 // which can use an index. Other arrays, and a literal that is compared and has more than maxListed elements, become a call
 // that goes through the elements at run time.
 func (o *operation) anyOfArray(x *pgquery.A_Expr, name string) (*plan.Expr, error) {
-	b, s, at, all := o.binder, o.scope, o.at, x.Kind == pgquery.A_Expr_Kind_AEXPR_OP_ALL
+	b, at, all := o.binder, o.at, x.Kind == pgquery.A_Expr_Kind_AEXPR_OP_ALL
 	left, err := o.operand(x.Lexpr)
 	if err != nil {
 		return nil, err
 	}
-	items, err := b.arrayElements(s, x.Rexpr)
+	items, err := o.arrayElements(x.Rexpr)
 	if err != nil {
 		return nil, err
 	}
@@ -165,11 +165,15 @@ func (o *operation) anyOfArray(x *pgquery.A_Expr, name string) (*plan.Expr, erro
 		b.resolveListedArray(x.Rexpr)
 		return e, err
 	}
-	right, err := b.expr(s, x.Rexpr)
+	right, err := o.operand(x.Rexpr)
 	if err != nil {
 		return nil, err
 	}
+	domain := b.elementDomain(right.Type)
+	written := right
+	right = asOperand(right)
 	if isUntyped(right) {
+		domain = left.Type.Domain
 		t, err := b.arrayType(value.Type{Kind: b.unknownAsText(left).Kind(), Fixed: left.Type.Fixed, OID: left.Type.OID, Element: left.Type.Element, Definition: left.Type.Definition}, at)
 		if err == nil {
 			right, err = b.setType(right, t)
@@ -183,7 +187,11 @@ func (o *operation) anyOfArray(x *pgquery.A_Expr, name string) (*plan.Expr, erro
 	if !isArray(right) {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "op ANY/ALL (array) requires array on right side").At(at)
 	}
-	return o.anyOfElements(name, all, left, right)
+	e, err := o.anyOfElements(name, all, left, right, domain)
+	if err == nil && o.created != nil && right.Kind() != o.created.wanted[1].Type.Kind { // a domain over an array has no arrays
+		b.inferDomain(written, value.Type{Kind: value.Array, Domain: o.created.wanted[1].Type.Domain})
+	}
+	return e, err
 }
 
 // anyOfItems applies the operator name to left and each item. It returns the OR of the results, or for ALL their AND.
@@ -205,8 +213,8 @@ func (o *operation) anyOfItems(name string, all bool, left *plan.Expr, items []*
 	return e, nil
 }
 
-// anyOfElements binds ANY or ALL over the array right, whose elements are known only at run time.
-func (o *operation) anyOfElements(name string, all bool, left, right *plan.Expr) (*plan.Expr, error) {
+// anyOfElements binds ANY or ALL over the array right, whose elements are known only at run time. domain is the OID of their domain, or 0.
+func (o *operation) anyOfElements(name string, all bool, left, right *plan.Expr, domain uint32) (*plan.Expr, error) {
 	b, at := o.binder, o.at
 	x, item := left, &plan.Expr{Op: plan.Column, Type: right.Type.ElementType(), ID: b.newID(), At: right.At}
 	if isUntyped(left) {
@@ -214,9 +222,10 @@ func (o *operation) anyOfElements(name string, all bool, left, right *plan.Expr)
 		if x, err = b.setType(left, withoutModifiers(item.Type)); err != nil {
 			return nil, err
 		}
+		x = withDomain(x, domain)
 	}
 	operand := &plan.Expr{Op: plan.Column, Type: x.Type, ID: b.newID(), At: left.At}
-	c, err := o.apply(name, operand, item)
+	c, err := o.apply(name, operand, withDomain(item, domain))
 	if err != nil {
 		return nil, err
 	}
@@ -234,7 +243,7 @@ func (o *operation) anyOfElements(name string, all bool, left, right *plan.Expr)
 		if c.Args[0].Op != plan.Column {
 			x = plan.Convert(x, c.Args[0].Type)
 		}
-		if c.Args[1] != item {
+		if c.Args[1].Op != plan.Column || c.Args[1].Type.Base() != item.Type {
 			right = plan.Convert(right, value.ArrayOf(c.Args[1].Type))
 		}
 		return b.callFunction(function.AnyTest(c.Test.String(), all), []*plan.Expr{x, right}, at)
@@ -295,12 +304,16 @@ func isPlain(e *plan.Expr) bool {
 
 // arrayElements returns the elements of an ARRAY[...] of one dimension, or of a quoted array literal. It returns none
 // for other expressions.
-func (b *binder) arrayElements(s *scope, n *pgquery.Node) (items []*plan.Expr, err error) {
+func (o *operation) arrayElements(n *pgquery.Node) (items []*plan.Expr, err error) {
+	b := o.binder
 	if x := n.GetAArrayExpr(); x != nil && len(x.Elements) > 0 {
-		if items, err = b.arrayItems(s, x); err == nil {
-			_, err = b.unify(items, "ARRAY")
+		items = make([]*plan.Expr, len(x.Elements))
+		for i, element := range x.Elements {
+			if items[i], err = o.operand(element); err != nil {
+				return nil, err
+			}
 		}
-		if err != nil || slices.ContainsFunc(items, isArray) {
+		if err = b.unifyOperands(items, "ARRAY"); err != nil || slices.ContainsFunc(items, isArray) {
 			return nil, err
 		}
 		return items, nil

@@ -26,6 +26,14 @@ func domainType(d *catalog.Type, isArray bool) value.Type {
 	return t
 }
 
+// elementDomain returns the OID of the domain of an array type's elements. It is 0 for other types, also for a domain over an array.
+func (b *binder) elementDomain(t value.Type) uint32 {
+	if d := b.schema.DomainOf(t); d != nil && d.IsElementOf(t) {
+		return t.Domain
+	}
+	return 0
+}
+
 // DomainSQL returns the name of a type that has a domain.
 func DomainSQL(d *catalog.Type, t value.Type) string {
 	if d.IsElementOf(t) {

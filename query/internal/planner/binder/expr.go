@@ -38,6 +38,13 @@ func asOperand(e *plan.Expr) *plan.Expr {
 	return retyped(e, e.Type.Base())
 }
 
+// withDomain returns e as a value of the domain with an OID, without checking it. 0 stands for no domain.
+func withDomain(e *plan.Expr, domain uint32) *plan.Expr {
+	t := e.Type
+	t.Domain = domain
+	return retyped(e, t)
+}
+
 // retyped returns e with a type that has the same values.
 func retyped(e *plan.Expr, t value.Type) *plan.Expr {
 	if e.Type == t {

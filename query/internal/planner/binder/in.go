@@ -55,7 +55,7 @@ func (o *operation) inList(list []*plan.Expr, name string) (*plan.Expr, error) {
 	}
 	literals := left.Type.Fixed && !slices.ContainsFunc(constants[1:], func(e *plan.Expr) bool { return !isUntyped(e) }) // each takes the form of the char(n)
 	if _, err := commonKind(constants, "IN"); err == nil && len(positions) > 1 && !literals {
-		if _, err := o.binder.unify(constants, "IN"); err != nil {
+		if err := o.binder.unifyOperands(constants, "IN"); err != nil {
 			return nil, err
 		}
 		for i, at := range positions {

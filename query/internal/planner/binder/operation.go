@@ -158,7 +158,19 @@ func (o *operation) resolve(name string, left, right *plan.Expr) (*plan.Expr, er
 		return o.applyBuiltIn(name, left, right)
 	}
 	o.record(c)
-	return o.binder.callCandidate(o.scope, f, c, args)
+	e, err := o.binder.callCandidate(o.scope, f, c, args)
+	for i := 0; err == nil && i < len(args); i++ {
+		o.binder.inferDomain(args[i], c.wanted[i].Type)
+	}
+	return e, err
+}
+
+// inferDomain gives an operand that is an untyped parameter the domain of the type that its operator takes. A part of the statement that
+// is bound again with the inferred types then finds the same operator.
+func (b *binder) inferDomain(operand *plan.Expr, wanted value.Type) {
+	if operand.Op == plan.Param && isUntyped(operand) && wanted.Domain != 0 && b.params[operand.N-1].Kind == wanted.Kind {
+		b.params[operand.N-1].Domain = wanted.Domain
+	}
 }
 
 // record notes that the current operator is a created one.

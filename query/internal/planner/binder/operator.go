@@ -153,10 +153,11 @@ func (o *operation) nullIf(left, right *plan.Expr) (*plan.Expr, error) {
 		return nil, err
 	}
 	left = asOperand(left)
-	t := left.Type
+	t, domain := left.Type, uint32(0)
 	switch {
 	case o.created != nil:
 		t, err = o.binder.typeInCall(o.created.elements, o.created.wanted[0])
+		domain = t.Domain
 		t = t.Base()
 	case equality.Op != plan.Compare:
 	case o.binder.formerTypes && !isUntyped(left):
@@ -178,7 +179,8 @@ func (o *operation) nullIf(left, right *plan.Expr) (*plan.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &plan.Expr{Op: plan.Case, Type: left.Type, Args: []*plan.Expr{equality, {Op: plan.Constant, Type: left.Type}, left}, At: o.at}, nil
+	e := &plan.Expr{Op: plan.Case, Type: left.Type, Args: []*plan.Expr{equality, {Op: plan.Constant, Type: left.Type}, left}, At: o.at}
+	return withDomain(e, domain), nil
 }
 
 // nullIfType returns the type of NULLIF, which is that of the left operand of PostgreSQL's operator =. compared is the type in which the

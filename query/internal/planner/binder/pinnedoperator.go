@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // Stored SQL pins each created operator. Syntax that has no place for an operator's name is stored as syntax that has one.
@@ -118,7 +119,7 @@ func pinnedIn(x *pgquery.A_Expr, applied appliedOperators) *pgquery.Node {
 		quantifier, junction = pgquery.A_Expr_Kind_AEXPR_OP_ALL, pgquery.BoolExprType_AND_EXPR
 	}
 	isUniform := len(applied) == len(items) && len(slices.Compact(slices.Clone(applied))) == 1
-	if isUniform && x.Lexpr.GetColumnRef() == nil && applied[0].Extension != "" {
+	if isUniform && x.Lexpr.GetColumnRef() == nil && takesArrayElements(applied[0]) {
 		array := &pgquery.A_ArrayExpr{Location: -1} // with which the left operand is computed once
 		for _, item := range items {
 			array.Elements = append(array.Elements, withCast(item, applied[0].Args[1].SQL))
@@ -130,6 +131,12 @@ func pinnedIn(x *pgquery.A_Expr, applied appliedOperators) *pgquery.Node {
 		terms[i] = applied.node(i, symbol, x.Lexpr, item)
 	}
 	return logicNode(junction, -1, terms...)
+}
+
+// takesArrayElements reports whether an array can have the right operands of a created operator.
+func takesArrayElements(f *catalog.Function) bool {
+	right := f.Args[1].Type
+	return f.Extension != "" || (right.Domain != 0 && right.Kind != value.Array)
 }
 
 func pinnedBetween(x *pgquery.A_Expr, applied appliedOperators) *pgquery.Node {

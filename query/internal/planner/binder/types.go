@@ -220,6 +220,15 @@ func (b *binder) unify(list []*plan.Expr, purpose string) (value.Type, error) {
 	return plan.Collated(t, whole.Collation), err
 }
 
+// unifyOperands is unify for the operands of an operator. They keep a domain that all of them have, because there can be an operator for it.
+func (b *binder) unifyOperands(list []*plan.Expr, purpose string) error {
+	common, err := b.unify(list, purpose)
+	for i := 0; err == nil && i < len(list); i++ {
+		list[i] = withDomain(list[i], common.Domain)
+	}
+	return err
+}
+
 // wholeCommonType adds to t, the common type of some expressions, their collation, and their domain if all have the same.
 func wholeCommonType(t value.Type, list []*plan.Expr) value.Type {
 	collation := plan.DefaultCollation
