@@ -18,6 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
+	"github.com/phantomdb/phantomdb/query/internal/state/settings"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -36,7 +37,7 @@ type conn struct {
 
 	extended
 	reportedSettings [len(reportedNames)]string // the settings in the latest ParameterStatus messages
-	style            textStyle
+	style            settings.Output
 	idleTimeout      time.Duration // outside of a transaction block; 0: none
 	idleInTxnTimeout time.Duration // in a transaction block; 0: none
 	readTimeout      time.Duration // idleTimeout or idleInTxnTimeout

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/internal/state/settings"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -61,7 +62,7 @@ func (c *conn) copyOut(r *query.Result) (sent int, err error) {
 		}
 		plain := *f
 		plain.Quoted = nil // FORCE_QUOTE is for values
-		c.out.finishMessage(appendLine(c.out.startMessage(), names, &plain, textStyle{}))
+		c.out.finishMessage(appendLine(c.out.startMessage(), names, &plain, settings.Output{}))
 	}
 	for rows := r.Rows; ; {
 		for _, row := range rows {
@@ -90,7 +91,7 @@ func (c *conn) sendCopyRow(r *query.Result, row []value.Value, header string) (e
 	b := c.out.startMessage()
 	at := len(b) // after earlier messages
 	if f := &r.Copy.CopyFormat; f.Binary {
-		if b, err = appendRow(b, row, r.Columns, []int16{formatBinary}, textStyle{}); err != nil {
+		if b, err = appendRow(b, row, r.Columns, []int16{formatBinary}, settings.Output{}); err != nil {
 			return err
 		}
 		b[at] = 'd' // CopyData has the same format as DataRow otherwise
@@ -173,7 +174,7 @@ func (c *conn) copyIn(ctx context.Context, to *query.Copy) (_ int, err error) {
 }
 
 // appendLine appends a CopyData message with a row as text or CSV.
-func appendLine(b []byte, row []value.Value, f *query.CopyFormat, style textStyle) []byte {
+func appendLine(b []byte, row []value.Value, f *query.CopyFormat, style settings.Output) []byte {
 	b = append(b, 'd', 0, 0, 0, 0)
 	at := len(b) - 4
 	for i, v := range row {
@@ -185,10 +186,10 @@ func appendLine(b []byte, row []value.Value, f *query.CopyFormat, style textStyl
 		case v.IsNull():
 			b = append(b, f.Null...)
 		case f.CSV:
-			b = appendText(b, v, style)
+			b = style.AppendText(b, v)
 			b = quoteCSV(b, begin, f, len(row) == 1, len(f.Quoted) > 0 && f.Quoted[i])
 		default:
-			b = appendText(b, v, style)
+			b = style.AppendText(b, v)
 			b = escapeCopyText(b, begin, f.Delimiter)
 		}
 	}

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/phantomdb/phantomdb/query/internal/state/settings"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -85,10 +85,7 @@ func (c *conn) reportSettings(all bool) {
 			c.out.send(&pgproto3.ParameterStatus{Name: name, Value: text})
 		}
 	}
-	c.style = textStyle{Locale: c.session.Locale()}
-	if extra, err := strconv.Atoi(c.session.Setting("extra_float_digits")); err == nil && extra <= 0 {
-		c.style.digits = max(15+extra, 1)
-	}
+	c.style = settings.Output{Locale: c.session.Locale(), Digits: settings.FloatDigits(c.session.Setting("extra_float_digits"))}
 	c.idleTimeout, c.idleInTxnTimeout = c.session.Duration("idle_session_timeout"), c.session.Duration("idle_in_transaction_session_timeout")
 	if most := c.s.o.IdleTimeout; most > 0 && (c.idleTimeout == 0 || c.idleTimeout > most) {
 		c.idleTimeout = most

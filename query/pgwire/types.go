@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math"
-	"strconv"
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
+	"github.com/phantomdb/phantomdb/query/internal/state/settings"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -121,14 +121,8 @@ func appendDescription(b []byte, columns []plan.Output, formats []int16) []byte 
 	return setLength(b, at, 0)
 }
 
-// A textStyle has the session's settings for the text format of values.
-type textStyle struct {
-	digits int // significant digits of floats; 0: the fewest that identify the value
-	value.Locale
-}
-
 // appendRow appends a DataRow message.
-func appendRow(b []byte, row []value.Value, columns []plan.Output, formats []int16, style textStyle) ([]byte, error) {
+func appendRow(b []byte, row []value.Value, columns []plan.Output, formats []int16, style settings.Output) ([]byte, error) {
 	b = append(b, 'D', 0, 0, 0, 0)
 	at := len(b) - 4
 	b = binary.BigEndian.AppendUint16(b, uint16(len(row)))
@@ -139,7 +133,7 @@ func appendRow(b []byte, row []value.Value, columns []plan.Output, formats []int
 		}
 		field := len(b) - 4
 		if formatCode(formats, i) == formatText {
-			b = appendText(b, v, style)
+			b = style.AppendText(b, v)
 		} else {
 			var err error
 			if b, err = appendTyped(b, v, columns[i].Type); err != nil {
@@ -149,34 +143,6 @@ func appendRow(b []byte, row []value.Value, columns []plan.Output, formats []int
 		b = setLength(b, field, 4)
 	}
 	return setLength(b, at, 0), nil
-}
-
-// appendText appends a value in text format.
-func appendText(b []byte, v value.Value, style textStyle) []byte {
-	if f := v.Float(); style.digits > 0 && v.Kind().Layout() == value.LayoutFloats && !math.IsNaN(f) && !math.IsInf(f, 0) {
-		return strconv.AppendFloat(b, f, 'g', v.Kind().Digits(style.digits), 64)
-	}
-	if style.digits > 0 && v.Kind() == value.Point {
-		x, y := v.Point()
-		b = appendText(append(b, '('), value.NewFloat(x), style)
-		return append(appendText(append(b, ','), value.NewFloat(y), style), ')')
-	}
-	if v.Kind() == value.Interval && style.Intervals != "" {
-		return append(b, v.Period().Format(style.Intervals)...)
-	}
-	if v.Kind() == value.Array {
-		return v.AppendArray(b, func(b []byte, e value.Value) []byte { return appendText(b, e, style) })
-	}
-	if v.Kind() == value.Record {
-		return v.AppendRecord(b, func(b []byte, f value.Value) []byte { return appendText(b, f, style) })
-	}
-	if v.Kind().Subtype().Day() {
-		return v.AppendRange(b, style.AppendDateTime)
-	}
-	if v.Kind().Day() {
-		return style.AppendDateTime(b, v)
-	}
-	return v.AppendIn(b, style.Zone)
 }
 
 // The epoch of PostgreSQL's binary dates and timestamps, 2000-01-01, in days and microseconds since 1970.

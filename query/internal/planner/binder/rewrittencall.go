@@ -80,6 +80,9 @@ func (b *binder) variadicCall(s *scope, f *pgquery.FuncCall, name string) (*plan
 			return nil, err
 		}
 	}
+	if spread.Result == value.Text && isArray(args[last]) && plan.HasTextStyle(args[last].Type) { // the settings apply to this cast
+		args[last] = plan.Convert(args[last], value.ArrayOf(value.Type{Kind: value.Text}))
+	}
 	switch args[last] = b.objectName(args[last]); {
 	case !isArray(args[last]):
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "VARIADIC argument must be an array").At(args[last].At)

@@ -89,6 +89,14 @@ func DependsOnLocale(text string, t value.Type) bool {
 	return word == "" && (value.DependsOnOrder(text) || t.Kind == value.TimestampTZ && !value.NamesZone(text))
 }
 
+// HasTextStyle reports whether the text form of a type's values may depend on the settings of the session. That form is then the result of
+// their cast to text.
+func HasTextStyle(t value.Type) bool {
+	return t.OfRecords() || t.Contains(func(k value.Kind) bool {
+		return k.Layout() == value.LayoutFloats || k == value.Point || k.Day() || k == value.Interval
+	})
+}
+
 // IsTimestampTZ reports whether a type is a timestamp with time zone, or an array or a record that contains one.
 func IsTimestampTZ(t value.Type) bool {
 	return t.Contains(func(k value.Kind) bool { return k == value.TimestampTZ })

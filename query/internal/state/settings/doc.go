@@ -10,8 +10,9 @@
 // [Values] is an immutable set of parameters, so a savepoint or another session's view of it costs one pointer. [State] holds those of one
 // session, and undoes changes when a statement, a savepoint or a transaction ends.
 //
-// Some parameters change how values become text (DateStyle, TimeZone, extra_float_digits). [TextStyle] rewrites a plan for them, so that
-// other nodes need no settings to run its fragments. They are part of the plan cache's key: see [Values.AppendPlanKey].
+// Some parameters change how values become text (DateStyle, IntervalStyle, TimeZone, extra_float_digits). [Output] applies them to a value.
+// [TextStyle] rewrites a plan for them, so that other nodes need no settings to run its fragments. They are part of the plan cache's key:
+// see [Values.AppendPlanKey].
 //
 // Its tests are in package unittests.
 package settings

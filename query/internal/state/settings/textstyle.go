@@ -2,9 +2,7 @@ package settings
 
 import (
 	"fmt"
-	"math"
 	"slices"
-	"strconv"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -26,7 +24,7 @@ type TextStyle struct {
 
 // TextStyle returns the settings that affect the text form of values. The default interval style, postgres, becomes "".
 func (s Values) TextStyle() TextStyle {
-	style := TextStyle{digits: s.floatDigits(), intervals: value.IntervalStyle(s["intervalstyle"]), zone: s.ZoneName()}
+	style := TextStyle{digits: FloatDigits(s["extra_float_digits"]), intervals: value.IntervalStyle(s["intervalstyle"]), zone: s.ZoneName()}
 	style.dates, style.order = s.dateStyle()
 	if style.intervals == "postgres" {
 		style.intervals = ""
@@ -39,115 +37,33 @@ func (t TextStyle) Locale() value.Locale {
 	return value.Locale{Zone: ZoneNamed(t.zone), Order: t.order, Style: t.dates, Intervals: t.intervals}
 }
 
-// floatDigits returns the number of significant digits for floats, as extra_float_digits sets them. 0 means as many as a float needs
-// to be read back exactly.
-func (s Values) floatDigits() int {
-	text := s["extra_float_digits"]
-	if text == "" { // the usual case, which must be fast: it precedes the plan cache
-		return 0
-	}
-	if extra, err := strconv.Atoi(text); err == nil && extra <= 0 {
-		return max(15+extra, 1)
-	}
-	return 0
-}
+func (t TextStyle) output() Output { return Output{Locale: t.Locale(), Digits: t.digits} }
 
-// floatsAsTexts are functions that format floats, by the number of digits. They only run on this node: others do not know the settings
-// of a session.
-var floatsAsTexts, realsAsTexts = floatFormatters(value.Float8), floatFormatters(value.Float4)
-
-// floatFormatters returns the functions that convert floats of a kind to text, indexed by the number of digits.
-func floatFormatters(k value.Kind) (formatters [16]*function.Scalar) {
-	for digits := range formatters {
-		formatters[digits] = function.Local(function.Scalar{Name: "text of float", Args: []value.Kind{k}, Result: value.Text}, func(args []value.Value) (value.Value, error) {
-			return value.NewText(floatText(args[0], digits)), nil
-		})
-	}
-	return formatters
-}
-
-func floatText(v value.Value, digits int) string {
-	if f := v.Float(); !math.IsNaN(f) && !math.IsInf(f, 0) {
-		return strconv.FormatFloat(f, 'g', digits, 64)
-	}
-	return v.String()
-}
-
-// intervalsAsTexts are functions that format intervals, by interval style. They too only run on this node.
-var intervalsAsTexts = func() map[value.IntervalStyle]*function.Scalar {
-	formatters := map[value.IntervalStyle]*function.Scalar{}
-	for _, style := range []value.IntervalStyle{value.VerboseInterval, value.StandardInterval, value.ISOInterval} {
-		formatters[style] = function.Local(function.Scalar{Name: "text of interval", Args: []value.Kind{value.Interval}, Result: value.Text}, func(args []value.Value) (value.Value, error) {
-			return value.NewText(args[0].Period().Format(style)), nil
-		})
-	}
-	return formatters
-}()
-
-// formatter returns the function that converts values of a type to text in the style, nil if the default conversion
-// applies.
-func (t TextStyle) formatter(typ value.Type) *function.Scalar {
+// changesKind reports whether the text of a scalar kind differs from the default. It leaves the time zone to plan.InTimeZone.
+func (t TextStyle) changesKind(k value.Kind) bool {
 	switch {
-	case typ.OfRecords(), typ.Kind.Subtype().Day():
-		return t.recordFormatter(typ.Kind)
-	case typ.Kind == value.Array:
-		return t.arrayFormatter(typ)
-	case typ.Kind == value.Float8 && t.digits > 0:
-		return floatsAsTexts[t.digits]
-	case typ.Kind == value.Float4 && t.digits > 0:
-		return realsAsTexts[typ.Kind.Digits(t.digits)]
-	case typ.Kind == value.Point && t.digits > 0:
-		return function.Local(function.Scalar{Name: "text of point", Args: []value.Kind{value.Point}, Result: value.Text}, func(args []value.Value) (value.Value, error) {
-			x, y := args[0].Point()
-			return value.NewText("(" + floatText(value.NewFloat(x), t.digits) + "," + floatText(value.NewFloat(y), t.digits) + ")"), nil
-		})
-	case typ.Kind.Day() && t.dates != value.ISODates:
-		locale := t.Locale()
-		return function.Local(function.Scalar{Name: "text of date", Args: []value.Kind{typ.Kind}, Result: value.Text}, func(args []value.Value) (value.Value, error) {
-			return value.NewText(string(locale.AppendDateTime(nil, args[0]))), nil
-		})
-	case typ.Kind == value.Interval:
-		return intervalsAsTexts[t.intervals]
+	case k.Layout() == value.LayoutFloats, k == value.Point:
+		return t.digits > 0
+	case k.Day(), k.Subtype().Day():
+		return t.dates != value.ISODates
 	}
-	return nil
+	return k == value.Interval && t.intervals != ""
 }
 
-// arrayFormatter is formatter for an array type.
-func (t TextStyle) arrayFormatter(typ value.Type) *function.Scalar {
-	f := t.formatter(typ.ElementType())
-	if f == nil {
+// changes is changesKind for any type. The type of a record may not know its fields.
+func (t TextStyle) changes(typ value.Type) bool {
+	return typ.OfRecords() || typ.Contains(t.changesKind)
+}
+
+// formatter returns the function that converts values of a type to text in the style, nil if the default conversion applies. It only runs
+// on this node. It declares its argument's kind, or else plan.InTimeZone would convert the argument to text first.
+func (t TextStyle) formatter(typ value.Type) *function.Scalar {
+	if !t.changes(typ) {
 		return nil
 	}
-	return function.Local(function.Scalar{Name: "text of array", Args: []value.Kind{value.Array}, Result: value.Text}, func(args []value.Value) (value.Value, error) {
-		return value.NewText(string(args[0].AppendArray(nil, func(b []byte, e value.Value) []byte {
-			text, _ := f.Call([]value.Value{e}) // never fails
-			return append(b, text.Text()...)
-		}))), nil
-	})
-}
-
-// recordFormatter is formatter for a range, a record, or an array of records. The function declares its argument's kind k, or else
-// plan.InTimeZone would convert the argument to text first.
-func (t TextStyle) recordFormatter(k value.Kind) *function.Scalar {
-	zone := ZoneNamed(t.zone)
-	var write func(b []byte, v value.Value) []byte
-	write = func(b []byte, v value.Value) []byte {
-		switch v.Kind() {
-		case value.Record:
-			return v.AppendRecord(b, write)
-		case value.Array:
-			return v.AppendArray(b, write)
-		}
-		if v.Kind().Subtype() != value.Null {
-			return v.AppendRange(b, write)
-		}
-		if f := t.formatter(value.Type{Kind: v.Kind()}); f != nil {
-			v, _ = f.Call([]value.Value{v}) // never fails
-		}
-		return v.AppendIn(b, zone)
-	}
-	return function.Local(function.Scalar{Name: "text of record", Args: []value.Kind{k}, Result: value.Text}, func(args []value.Value) (value.Value, error) {
-		return value.NewText(string(write(nil, args[0]))), nil
+	out := t.output()
+	return function.Local(function.Scalar{Name: "text in style", Args: []value.Kind{typ.Kind}, Result: value.Text}, func(args []value.Value) (value.Value, error) {
+		return out.text(args[0]), nil
 	})
 }
 
@@ -222,6 +138,7 @@ func (t TextStyle) operandFormatter(e *plan.Expr, i int) (*function.Scalar, valu
 // jsonFormatter is operandFormatter for a value that becomes JSON. The function replaces the parts that JSON has in their text form.
 // Dates and timestamps are not among them: JSON has ISO 8601 in all styles.
 func (t TextStyle) jsonFormatter(typ value.Type) (*function.Scalar, value.Type) {
+	out := t.output()
 	var convert func(v value.Value) value.Value
 	convertAll := func(parts []value.Value) []value.Value {
 		for i, v := range parts {
@@ -235,14 +152,10 @@ func (t TextStyle) jsonFormatter(typ value.Type) (*function.Scalar, value.Type) 
 			return value.NewRecord(convertAll(v.Fields()))
 		case k == value.Array:
 			return value.NewArray(convertAll(v.Elements()), v.Dimensions()...)
-		case k.Day():
+		case k.Day(), !t.changesKind(k):
 			return v
 		}
-		f := t.formatter(value.Type{Kind: v.Kind()})
-		if f == nil {
-			return v
-		}
-		text, _ := f.Call([]value.Value{v}) // never fails
+		text := out.text(v)
 		if v.Kind().Layout() == value.LayoutFloats && v.Finite() {
 			return value.NewJSON(text.Text())
 		}
@@ -250,7 +163,7 @@ func (t TextStyle) jsonFormatter(typ value.Type) (*function.Scalar, value.Type) 
 	}
 	result := value.Type{Kind: value.JSON}
 	switch {
-	case typ.Kind.Day(), typ.Element.Day(), t.formatter(typ) == nil:
+	case typ.Kind.Day(), typ.Element.Day(), !t.changes(typ):
 		return nil, result
 	case typ.OfRecords():
 		result = typ
@@ -264,15 +177,15 @@ func (t TextStyle) jsonFormatter(typ value.Type) (*function.Scalar, value.Type) 
 
 // elementsFormatter is formatter for the conversion of an array to text[].
 func (t TextStyle) elementsFormatter(typ value.Type) *function.Scalar {
-	f := t.formatter(typ.ElementType())
-	if f == nil {
+	if !t.changes(typ) {
 		return nil
 	}
+	out := t.output()
 	return function.Local(function.Scalar{Name: "texts of elements", Args: []value.Kind{value.Array}, Result: value.Array}, func(args []value.Value) (value.Value, error) {
 		items := args[0].Elements()
 		for i, v := range items {
 			if !v.IsNull() {
-				items[i], _ = f.Call([]value.Value{v}) // never fails
+				items[i] = out.text(v)
 			}
 		}
 		return value.NewArray(items, args[0].Dimensions()...), nil

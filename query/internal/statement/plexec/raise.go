@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/types/plpgsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -95,7 +96,7 @@ func (f *frame) evalText(ctx context.Context, e *plpgsql.Expr) (text string, isN
 	v, err := f.eval(ctx, e)
 	switch {
 	case err != nil:
-	case v.Type.Kind.Day() || v.Type.Kind.Subtype().Day() || v.Type.Kind == value.Interval || v.Type.Kind == value.Array || v.Type.OID != 0: // their text forms depend on the session or the catalog
+	case plan.HasTextStyle(v.Type) || v.Type.Kind == value.Array || v.Type.OID != 0: // their text forms depend on the session or the catalog
 		v, err = f.convert(ctx, v, value.Type{Kind: value.Text})
 	case v.Type.Fixed:
 		return fmt.Sprintf("%-*s", v.Type.Size, v.Value.Text()), v.Value.IsNull(), nil

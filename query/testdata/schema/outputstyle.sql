@@ -1,0 +1,22 @@
+-- Each conversion to text or JSON follows the settings of the session.
+create type reading as (wait interval, size float8, day date);
+create table sample (wait interval, size float8, at timestamptz, days daterange, place point, r reading);
+insert into sample values ('1 day 2 hours', 1.2345678901234567, '2020-03-04 05:06+00', '[2020-03-04,2020-05-06)', '(1.2345678901234567,2)', '(1:00,0.1234567890123456,2020-03-04)');
+create function raised(v anyelement) returns text language plpgsql as $$ begin raise exception '%', v; exception when others then return sqlerrm; end $$;
+create function raised_row() returns text language plpgsql as $$ declare r record; begin select wait, size into r from sample; raise exception '% %', r, row(r.wait, 1); exception when others then return sqlerrm; end $$;
+create view spread as select concat_ws('|', variadic array[wait, wait]) as waits from sample;
+set intervalstyle = iso_8601;
+set extra_float_digits = -3;
+set datestyle = 'German';
+set timezone = 'Asia/Tokyo';
+select concat(variadic array[wait, null, wait]), concat(variadic array[size]), concat(variadic array[at]), concat(variadic array[r]) from sample;
+select format('%s and %L', variadic array[days, days]), concat_ws(' ', variadic array[place, place]), concat(variadic array[true, false]) from sample;
+select * from spread;
+select raised(wait), raised(size), raised(size::real), raised(place), raised(days), raised(r), raised_row() from sample;
+select to_json(wait)::text, to_jsonb(array[size])::text, json_build_object(wait, days)::text, jsonb_build_array(variadic array[wait])::text from sample;
+select json_agg(s)::text, jsonb_object_agg(wait, r)::text from sample s;
+select array[days]::text, array_to_string(array[at], ''), row(array[r], place)::text, quote_literal(days), 'x' || wait from sample;
+reset datestyle;
+select days::text, tstzrange(at, null)::text, to_json(array[tstzrange(at, null)])::text, array[at]::text, concat(variadic array[at]) from sample;
+reset all;
+select * from spread;
