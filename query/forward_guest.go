@@ -178,7 +178,7 @@ func (g *guestWork) runSteps(ctx context.Context) error {
 
 func (g *guestWork) runStep(ctx context.Context, step *forward.Step) (*Result, error) {
 	if !step.IsPrepared && step.Control == nil {
-		return g.session.Run(ctx, step.SQL, step.Args...)
+		return g.session.runText(ctx, step.SQL, step.Args) // the statements of a query string are one message
 	}
 	p := &g.buffers.prepared
 	*p = Prepared{sql: step.SQL, control: step.Control, declared: step.Declared, Columns: step.Columns, scan: p.scan}

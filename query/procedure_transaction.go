@@ -51,6 +51,7 @@ func (h callHost) EndTransaction(ctx context.Context, commits, chains bool) erro
 	if err := s.begin(ctx, options); err != nil {
 		return err
 	}
+	s.block.began = s.now() // the call's message may be much older
 	s.block.note(beganForStatement)
 	return h.followTransaction(ctx)
 }

@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"time"
 
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
@@ -56,6 +57,9 @@ type Session struct {
 	sequences sessionSequences
 	temporary temporarySchema
 
+	// received is when the client's last message arrived: see receiveMessage.
+	received time.Time
+
 	running  runningStatement
 	undo     undoLog
 	calls    callStack
@@ -75,6 +79,7 @@ type Session struct {
 
 // attachParts completes a new session.
 func (s *Session) attachParts() {
+	s.receiveMessage() // for the work that no client has asked for
 	s.sequences.session = s
 	s.observed.session = s
 }
@@ -103,7 +108,25 @@ func (s *Session) reset(ctx context.Context) {
 // Run runs a statement. args are the values of its parameters, which are converted to the parameters' types. Outside a transaction
 // block, a statement is retried after a conflict. Its outcome is unknown only if the error reports that.
 func (s *Session) Run(ctx context.Context, sql string, args ...value.Value) (*Result, error) {
+	s.receiveMessage()
+	return s.runText(ctx, sql, args)
+}
+
+// runText runs a statement of the client's last message.
+func (s *Session) runText(ctx context.Context, sql string, args []value.Value) (*Result, error) {
 	return s.execute(ctx, request{sql: sql, args: args, scan: &s.running.scan}, parent{}, toCaller{})
+}
+
+// receiveMessage begins the work for a message of the client. As in PostgreSQL, its time is statement_timestamp() in all statements that it
+// leads to, and now() in the transactions that it begins. Retries keep it.
+func (s *Session) receiveMessage() { s.received = s.now() }
+
+// transactionTime returns the value of now().
+func (s *Session) transactionTime() time.Time {
+	if s.block.tx != nil {
+		return s.block.began
+	}
+	return s.received
 }
 
 func errBlockFailed() error {

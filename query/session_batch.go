@@ -20,11 +20,12 @@ import (
 //
 // If the session has a Client.Backend, the statements may run together at another node. All results are then reported after the commit.
 func (s *Session) RunAll(ctx context.Context, sql string, each func(*Result) error) error {
+	s.receiveMessage()
 	s.running.acceptsCopy = true
 	defer func() { s.running.acceptsCopy = false }()
 	parts := parse.Split(sql)
 	if len(parts) < 2 {
-		r, err := s.Run(ctx, sql)
+		r, err := s.runText(ctx, sql, nil)
 		if err != nil {
 			return errors.Join(s.fail(err), s.EndImplicitBlock(ctx))
 		}
@@ -50,7 +51,7 @@ func (s *Session) RunAll(ctx context.Context, sql string, each func(*Result) err
 	}
 	s.BeginStatements()
 	for i, p := range parts {
-		r, err := s.Run(ctx, sql[p.Start:p.End])
+		r, err := s.runText(ctx, sql[p.Start:p.End], nil)
 		if err != nil {
 			return errors.Join(atOffset(s.fail(err), sql, p.Start), s.EndImplicitBlock(ctx))
 		}

@@ -22,7 +22,7 @@ func TestCheckpointCoversSession(t *testing.T) {
 	exempt := map[string][]string{
 		"no attempt changes it": {
 			"Warn", "Client", "RolledBack", "engine", "db", "end", "batch", "hadLocks", "injectConflict", "observed.depth", "observed.transaction",
-			"observed.session", "sequences.session", "reported",
+			"observed.session", "sequences.session", "reported", "received",
 		},
 		"each call restores it when it returns, also with an error":      {"Streams", "identity", "calls", "block.savepoints", "nestedPlans", "sequences.drawn"},
 		"it belongs to the transaction, which a retry keeps or replaces": {"holder", "block.tx", "block.began", "block.commitBy"},

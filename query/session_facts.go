@@ -1,7 +1,6 @@
 package query
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"slices"
@@ -106,7 +105,7 @@ func (s *Session) factValue(f system.Fact) value.Value {
 	case system.Cursors:
 		return function.Table(s.cursors.CatalogRows())
 	case system.StatementTime:
-		moment, _ := function.MomentOf(cmp.Or(s.running.received, s.now())) // never fails
+		moment, _ := function.MomentOf(s.received) // never fails
 		return moment
 	case system.CopyProgress, system.IndexProgress:
 		return function.Table(system.ProgressRows(f, s.engine.progress.Snapshot()))

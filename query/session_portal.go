@@ -50,7 +50,8 @@ func (r *Result) compute(ctx context.Context, rest *cursor.Rows, n int) error {
 	if n == 0 {
 		n = math.MaxInt
 	}
-	s.observed.activity.MarkActive(r.detached.sql, s.settings.Now(), time.Now())
+	s.receiveMessage()
+	s.observed.activity.MarkActive(r.detached.sql, s.settings.Now(), s.received)
 	s.running.setsConfig = false
 	err := s.enterOnce(ctx, &noConstants, func(ctx context.Context) error {
 		if err := s.locks.Check(); err != nil {

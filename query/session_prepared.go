@@ -244,6 +244,7 @@ func columnsAround(n *pgquery.Node, inner []plan.Output) []plan.Output {
 
 // RunPrepared runs a prepared statement, with a value for each parameter.
 func (s *Session) RunPrepared(ctx context.Context, p *Prepared, args []value.Value) (*Result, error) {
+	s.receiveMessage()
 	return p.run(ctx, s, args, parent{})
 }
 

@@ -99,7 +99,7 @@ func (s *Session) endAndChain(ctx context.Context, chain bool) {
 		return
 	}
 	if err := s.begin(ctx, withoutSnapshot(mode.options)); err != nil {
-		s.block.start(ended, mode, s.now())
+		s.block.start(ended, mode, s.received)
 		s.block.handle(eventError)
 		s.settings.Begin()
 		s.warnAfterCommit("the next transaction could not begin", err)
@@ -131,7 +131,7 @@ func (s *Session) begin(ctx context.Context, options []*pgquery.Node) error {
 		s.holder.End(ctx)
 		s.endEdits()
 	}
-	s.block.start(tx, transactionMode{options: options, isolation: isolation, readOnly: o.ReadOnly}, s.now())
+	s.block.start(tx, transactionMode{options: options, isolation: isolation, readOnly: o.ReadOnly}, s.transactionTime())
 	s.settings.Begin()
 	return nil
 }

@@ -165,8 +165,6 @@ func (s *Session) newStatement(r request) *statement {
 type runningStatement struct {
 	scan    parse.Scanner // finds the constants of the query string
 	planKey []byte        // the buffer for the key in the plan cache
-	// received is when the statement began, for statement_timestamp. It is zero between statements.
-	received time.Time
 
 	lockedKeys [][]string             // the keys that a transaction's first statement has locked, for its next try
 	matched    *rowwriter.ChangedRows // the rows that the last try has matched
@@ -192,7 +190,7 @@ type suspendedStatement struct {
 // inner statement's changes to them persist.
 func (s *Session) suspendStatement() suspendedStatement {
 	outer := suspendedStatement{s.running, s.Streams}
-	s.running, s.Streams = runningStatement{received: s.running.received, nested: true}, true
+	s.running, s.Streams = runningStatement{nested: true}, true
 	return outer
 }
 

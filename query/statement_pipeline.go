@@ -88,7 +88,7 @@ func (st *statement) runAndCount(ctx context.Context, meter *cluster.Meter) (*Re
 	}
 	began, before := time.Now(), meter.Cost()
 	s.observed.startStatement(began)
-	s.observed.activity.MarkActive(st.sql, s.settings.Now(), began)
+	s.observed.activity.MarkActive(st.sql, s.settings.Now(), s.received)
 	s.calls.endStatement() // a COPY leaves its cache in use
 	if s.observed.depth == 0 {
 		s.hadLocks = s.holdsLocks()
@@ -227,7 +227,7 @@ func (st *statement) run(ctx context.Context) (r *Result, err error) {
 
 	// 3. A cached plan that reads no table needs neither admission nor a transaction.
 	if p := st.planWithoutTables(); p != nil {
-		r, err := st.runAttempts(ctx, retryLoop{scope: noTransaction}, func(*txn.Tx) (*Result, error) { return st.planAndRun(ctx, nil, p, time.Now()) })
+		r, err := st.runAttempts(ctx, retryLoop{scope: noTransaction}, func(*txn.Tx) (*Result, error) { return st.planAndRun(ctx, nil, p, s.received) })
 		return r, s.asSQL(err)
 	}
 
@@ -250,11 +250,8 @@ func (st *statement) run(ctx context.Context) (r *Result, err error) {
 
 	// 5. Each attempt plans anew, because its transaction determines the schema.
 	r, err = st.runAttempts(ctx, retryLoop{scope: scope}, func(tx *txn.Tx) (*Result, error) {
-		began, isInBlock := s.block.began, s.block.tx != nil
-		if !isInBlock {
-			began = s.now()
-		}
-		r, err := st.runAtSnapshot(ctx, tx, began)
+		isInBlock := s.block.tx != nil
+		r, err := st.runAtSnapshot(ctx, tx, s.transactionTime())
 		return r, s.awaitWhatClientSees(ctx, tx, isInBlock, r, err)
 	})
 	return r, s.fail(err)
@@ -420,12 +417,6 @@ func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, p *compiled, be
 		if _, err := s.engine.cluster.Directory(ctx); err != nil { // the statement can show the database list
 			return nil, err
 		}
-	}
-	if slices.Contains(p.facts, system.StatementTime) {
-		if s.running.received = began; s.block.tx != nil { // began is when the transaction began
-			s.running.received = s.now()
-		}
-		defer func() { s.running.received = time.Time{} }()
 	}
 	st.planned = p
 	if st.values, err = st.params(p); err != nil {

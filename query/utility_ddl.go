@@ -5,7 +5,6 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
-	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -64,11 +63,7 @@ func (st *statement) changeSchema(ctx context.Context) (*Result, error) {
 		return nil, err
 	}
 	if n.GetAlterTableStmt() != nil || n.GetAlterDomainStmt() != nil { // these test stored rows
-		var began time.Time
-		if s.block.tx != nil {
-			began = s.block.began
-		}
-		ctx = s.writing(ctx, began)
+		ctx = s.writing(ctx, s.transactionTime())
 	}
 	ctx = s.watched(ctx)
 	if err := st.refuseReadOnly(ddl.Command(n)); err != nil {

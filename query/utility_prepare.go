@@ -238,10 +238,7 @@ func (st *statement) evalArguments(ctx context.Context, args []*pgquery.Node, ty
 	if err != nil {
 		return nil, err
 	}
-	now := time.Now()
-	if s.block.tx != nil {
-		now = s.block.began
-	}
+	now := s.transactionTime()
 	var rows [][]value.Value
 	began := value.NewTimestamp(now.UnixMicro())
 	if !q.Procedures {
