@@ -44,7 +44,11 @@ func TestTemporaryTables(t *testing.T) {
 		a.Close(ctx)
 		require.Zero(t, stored())
 
-		for _, linked := range []string{"create temp sequence q", "create temp view q as select * from public.t"} {
+		for _, linked := range []string{
+			"create temp sequence q", "create temp view q as select * from public.t",
+			"create function pg_temp.f(r public.t) returns int language sql return 1", "create domain pg_temp.d as int",
+			"do $$ begin create domain pg_temp.d as int; create table public.keyed (k pg_temp.d primary key); end $$",
+		} {
 			c := w.Engines[0].Session()
 			play(t, c, []step{{"create temp table t (v text)", nil}, {linked, nil}, {"select count(*) from t", []string{"0"}}})
 			c.LeaveTemporary(ctx)
@@ -54,6 +58,51 @@ func TestTemporaryTables(t *testing.T) {
 				return stored() == 0
 			}, time.Minute, time.Millisecond)
 		}
+	})
+}
+
+// Temporary routines and types belong to their session too, and need the same privilege as tables.
+func TestTemporaryRoutinesAndTypes(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 2, 0)
+		a, b := w.Engines[0].Session(), w.Engines[1].Session()
+		defer b.Close(context.Background())
+		const count = "select (select count(*) from pg_proc where proname = 'f') + (select count(*) from pg_type where typname = 'd')"
+		play(t, a, []step{{"create function pg_temp.f() returns int language sql return 1", nil}, {"create domain pg_temp.d as int", nil}, {count, []string{"2"}}})
+		play(t, b, []step{
+			{"select pg_temp.f()", []string{"!42883"}}, {"select 1::d", []string{"!42704"}}, {count, []string{"0"}},
+			{"create function pg_temp.f() returns int language sql return 2", nil}, {"select pg_temp.f()", []string{"2"}}, {"discard temp", nil},
+			{"create table t (n int)", nil},
+		})
+		// A type of a permanent table moves the objects to the shared catalog.
+		play(t, a, []step{{"create function pg_temp.g(r t) returns pg_temp.d language sql return 1", nil}, {"select pg_temp.f()", []string{"1"}}})
+		play(t, b, []step{{"select pg_temp.f()", []string{"!42883"}}, {"select 1::d", []string{"!42704"}}, {"drop table t", []string{"!2BP01"}}})
+		a.Close(t.Context())
+		play(t, b, []step{
+			{"drop table t", nil}, {count, []string{"0"}},
+			{"create function plus(a int, b int) returns int language sql return a + b", nil}, {"create role guest", nil},
+			{"revoke temporary on database phantom from public", nil}, {"set role guest", nil},
+			{"create function pg_temp.f() returns int language sql return 1", []string{"!42501"}}, {"create domain pg_temp.d as int", []string{"!42501"}},
+			{"create aggregate pg_temp.total(int) (sfunc = plus, stype = int)", []string{"!42501"}},
+			{"create operator pg_temp.### (leftarg = int, rightarg = int, function = plus)", []string{"!42501"}},
+		})
+	})
+}
+
+// Sequelize's findOrCreate creates and drops a temporary function for each row. That must use up no OIDs, and cost other sessions nothing.
+func TestShortLivedFunctionsShareTheirOID(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 0)
+		s := w.Sessions(t)[0]
+		sqltest.RunEach(t, s, "create table t (n int)", "select from t")
+		oids, version := map[int64]bool{}, s.SchemaVersion()
+		for range 5 {
+			sqltest.RunEach(t, s, "begin", "create function pg_temp.f(out made t) language sql as 'insert into t values (1) returning t'", "select pg_temp.f()")
+			oids[run(t, s, "select 'pg_temp.f()'::regprocedure::oid").Rows[0][0].Int()] = true
+			sqltest.RunEach(t, s, "drop function pg_temp.f()", "commit")
+		}
+		require.Len(t, oids, 1)
+		require.Equal(t, version, s.SchemaVersion())
 	})
 }
 

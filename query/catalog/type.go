@@ -172,7 +172,7 @@ func (s *Schema) addType(t *Type) {
 // FindType returns the type that a name refers to, nil if there is none. The namespace may be empty.
 func (s *Schema) FindType(namespace, name string) *Type {
 	if namespace != "" {
-		return s.Types[QualifiedName(namespace, name)]
+		return s.Types[s.Lookup(namespace, name)]
 	}
 	for _, in := range s.SearchPath() {
 		if t := s.Types[QualifiedName(in, name)]; t != nil && !s.hides(t.Number, "") {

@@ -1,7 +1,7 @@
 const { assert, violates, run, url } = require('./check')
-const { Sequelize, DataTypes, Op } = require('sequelize')
+const { Sequelize, DataTypes, Op, Transaction } = require('sequelize')
 
-run('sequelize', 'sync, sync({alter: true}), associations, QueryInterface', async () => {
+run('sequelize', 'sync, sync({alter: true}), associations, findOrCreate, QueryInterface', async () => {
   const db = new Sequelize(url, { logging: false })
   const Author = db.define('author', { name: { type: DataTypes.STRING(100), allowNull: false, unique: true } })
   const columns = {
@@ -26,6 +26,16 @@ run('sequelize', 'sync, sync({alter: true}), associations, QueryInterface', asyn
     }),
     /undo/,
   )
+
+  // findOrCreate inserts through a function in pg_temp, which catches a duplicate key.
+  const [butler, isNew] = await Author.findOrCreate({ where: { name: 'Butler' } })
+  const [again, isNewAgain] = await Author.findOrCreate({ where: { name: 'Butler' } })
+  assert.deepEqual([isNew, isNewAgain, again.id], [true, false, butler.id])
+  await assert.rejects(Author.findOrCreate({ where: { id: 77 }, defaults: { name: 'Butler' } }), { fields: { name: 'Butler' } })
+  const race = () => Author.findOrCreate({ where: { name: 'Delany' }, isolationLevel: Transaction.ISOLATION_LEVELS.READ_COMMITTED })
+  const results = await Promise.all([race(), race(), race()])
+  assert.equal(results.filter(([, created]) => created).length, 1)
+  assert.equal(new Set(results.map(([row]) => row.id)).size, 1)
 
   // A later version of the program has one column more, and another that is longer.
   db.define('book', { ...columns, price: { ...columns.price, type: DataTypes.DECIMAL(10, 2) }, isbn: { type: DataTypes.STRING(13), defaultValue: '' } })

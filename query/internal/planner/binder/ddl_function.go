@@ -44,7 +44,7 @@ func BindCreateFunction(schema *catalog.Schema, sql string, s *pgquery.CreateFun
 // newFunctionName returns the namespace of a new function, as catalog.Function has it, and its name.
 func newFunctionName(schema *catalog.Schema, names []*pgquery.Node) (namespace, name string, err error) {
 	namespace, name = parse.QualifiedName(names)
-	switch namespace = creationNamespace(schema, &pgquery.RangeVar{Schemaname: namespace, Relname: name}); {
+	switch namespace = CreationNamespace(schema, &pgquery.RangeVar{Schemaname: namespace, Relname: name}); {
 	case namespace == "":
 		err = sqlstate.New(sqlstate.UndefinedSchema, "no schema has been selected to create in")
 	case !system.Exists(schema, namespace):

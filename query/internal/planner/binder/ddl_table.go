@@ -32,18 +32,18 @@ func BindCreateTable(schema *catalog.Schema, sql string, s *pgquery.CreateStmt) 
 // NewRelationName returns the qualified name of a new table or sequence: without a schema, it is created in the first one of the
 // search path.
 func NewRelationName(schema *catalog.Schema, r *pgquery.RangeVar) string {
-	return catalog.QualifiedName(creationNamespace(schema, r), r.Relname)
+	return catalog.QualifiedName(CreationNamespace(schema, r), r.Relname)
 }
 
-// IsTemporary reports whether a new relation is a temporary one, by TEMPORARY or by its schema.
+// IsTemporary reports whether a new object is a temporary one, by TEMPORARY or by its schema.
 func IsTemporary(schema *catalog.Schema, r *pgquery.RangeVar) bool {
 	namespace := cmp.Or(r.Schemaname, schema.CreationNamespace())
 	return r.Relpersistence == "t" || namespace == catalog.OwnTemporary || namespace != "" && namespace == schema.TemporaryNamespace()
 }
 
-// creationNamespace returns the schema in which a new relation is created: the session's temporary schema, the named
+// CreationNamespace returns the schema in which a new object is created: the session's temporary schema, the named
 // one, or the first one of the search path.
-func creationNamespace(schema *catalog.Schema, r *pgquery.RangeVar) string {
+func CreationNamespace(schema *catalog.Schema, r *pgquery.RangeVar) string {
 	if IsTemporary(schema, r) {
 		return schema.TemporaryNamespace()
 	}
@@ -54,7 +54,7 @@ func creationNamespace(schema *catalog.Schema, r *pgquery.RangeVar) string {
 // the name is taken, or if the schema is missing or does not allow the relation.
 func (b *ddlBinder) checkNewRelationName(r *pgquery.RangeVar) (namespace, name string, err error) {
 	at := b.positionOf(r.Location)
-	schemaName := creationNamespace(b.schema, r)
+	schemaName := CreationNamespace(b.schema, r)
 	switch {
 	case r.Relpersistence == "t" && r.Schemaname != "" && r.Schemaname != catalog.OwnTemporary && r.Schemaname != schemaName:
 		err = sqlstate.New(sqlstate.InvalidTableDefinition, "cannot create temporary relation in non-temporary schema").At(at)

@@ -93,6 +93,22 @@ func (l *Log) NextNumber() (_ uint32, err error) {
 	return l.ids.Number - 1, nil
 }
 
+// ReturnID undoes NextID, if id is its last result.
+func (l *Log) ReturnID(id uint32) {
+	if l.ids.ID == id+1 {
+		l.ids.ID--
+		l.ids.IDsLeft++
+	}
+}
+
+// ReturnNumber undoes NextNumber, if number is its last result.
+func (l *Log) ReturnNumber(number uint32) {
+	if l.ids.Number == number+1 {
+		l.ids.Number--
+		l.ids.NumbersLeft++
+	}
+}
+
 // Latest returns the last edit of each key, in the order of these edits.
 func Latest(edits []Edit) []Edit {
 	last := make(map[string]int, len(edits))

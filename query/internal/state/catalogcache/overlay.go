@@ -137,6 +137,18 @@ func (o *Overlay) reserveIDs(ctx context.Context, d *Database, tx *txn.Tx) (cata
 	return d.ReserveIDs(ctx, o.batch)
 }
 
+// ReuseNumber gives the number of a dropped function to the session's next object, if it is the newest one and temporary. Sequelize's
+// findOrCreate creates and drops a function for each row, which would use up the OIDs of the database.
+func (o *Overlay) ReuseNumber(d *Database, dropped *catalog.Function) {
+	switch {
+	case !o.IsEditing(), !catalog.IsTemporary(dropped.Namespace):
+	case d.Root().ID() == 0: // in the first database, numbers and table IDs share a counter
+		o.log.ReturnID(dropped.Number)
+	default:
+		o.log.ReturnNumber(dropped.Number)
+	}
+}
+
 // ReserveIDs reserves n IDs in a transaction of its own.
 func (d *Database) ReserveIDs(ctx context.Context, n int) (ids catalogedit.IDs, err error) {
 	err = d.runner.Run(ctx, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) (err error) {

@@ -8,9 +8,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
 	"github.com/phantomdb/phantomdb/query/internal/state/catalogcache"
@@ -112,28 +110,17 @@ func (ch *Change) maxNewTables() int {
 }
 
 // prepareSchemaChange checks the statement's privileges, and returns the schema as the session sees it, with IDs
-// reserved for new tables. For the first temporary relation it creates the session's temporary schema.
+// reserved for new tables. For the first temporary object it creates the session's temporary schema.
 func (ch *Change) prepareSchemaChange(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) (*catalog.Schema, error) {
 	schema = ch.Host.UnderSearchPath(schema)
 	if err := cmp.Or(ch.permitChange(ctx, schema), ch.requireDomainArrayFormat(schema)); err != nil {
 		return nil, err
 	}
 	schema, err := schema.Reserve(ctx, tx, ch.maxNewTables())
-	r := createdRelation(ch.node)
-	if err != nil || r == nil || !binder.IsTemporary(schema, r) || schema.TemporaryNamespace() != "" {
+	if err != nil || !ch.createsTemporary(schema) || schema.TemporaryNamespace() != "" {
 		return schema, err
 	}
-	if !ch.Runner.SupportsFormat(meta.FormatNamespaces) {
-		return nil, runner.ErrBeforeUpgrade("temporary tables are", "")
-	}
-	token, err := ch.Host.TemporaryToken(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if schema, err = schema.CreateNamespace(tx, catalog.Namespace{Temporary: token}); err != nil {
-		return nil, err
-	}
-	return ch.Host.UnderSearchPath(schema), nil
+	return ch.createTemporarySchema(ctx, tx, schema)
 }
 
 // withPreparation returns fn between prepareSchemaChange and requireDefinitionFormat.

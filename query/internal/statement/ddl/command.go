@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"github.com/phantomdb/phantomdb/query/parse"
 )
 
 // Command returns the command of a DDL statement, empty for other statements.
@@ -127,8 +129,8 @@ func RoleCommand(n *pgquery.Node) string {
 	return command
 }
 
-// createdRelation returns the name of the relation that a statement creates, nil for other statements.
-func createdRelation(n *pgquery.Node) *pgquery.RangeVar {
+// createdName returns the name of the relation, routine or type that a statement creates in a schema, nil for other statements.
+func createdName(n *pgquery.Node) *pgquery.RangeVar {
 	switch {
 	case n.GetCreateStmt() != nil:
 		return n.GetCreateStmt().Relation
@@ -138,6 +140,18 @@ func createdRelation(n *pgquery.Node) *pgquery.RangeVar {
 		return n.GetViewStmt().View
 	case CreateTableAsOf(n) != nil:
 		return CreateTableAsOf(n).Into.Rel
+	case n.GetCreateFunctionStmt() != nil:
+		return asRangeVar(n.GetCreateFunctionStmt().Funcname)
+	case n.GetDefineStmt() != nil:
+		return asRangeVar(n.GetDefineStmt().Defnames)
+	case typeStatementOf(n).creates:
+		return asRangeVar(typeStatementOf(n).names)
 	}
 	return nil
+}
+
+// asRangeVar returns a qualified name as the syntax tree has that of a relation.
+func asRangeVar(names []*pgquery.Node) *pgquery.RangeVar {
+	namespace, name := parse.QualifiedName(names)
+	return &pgquery.RangeVar{Schemaname: namespace, Relname: name}
 }

@@ -137,7 +137,7 @@ func (ch *Change) droppedName(schema *catalog.Schema, items []*pgquery.Node, mis
 	switch {
 	case system.Lookup(schema, space, name) != nil:
 		return "", sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", name)
-	case space == "" || system.Exists(schema, space) || space == catalog.OwnTemporary && schema.TemporaryNamespace() != "":
+	case space == "" || isSchemaName(schema, space):
 		return schema.Lookup(space, name), nil
 	case missingOK:
 		ch.noticeSkipped("schema %q does not exist", space)

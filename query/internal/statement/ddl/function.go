@@ -205,6 +205,7 @@ func (ch *Change) dropFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog.Fu
 	if caller := describeStoredCaller(schema, f, r); caller != "" && f.Form != routine.Operator {
 		return nil, sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because other objects depend on it", description).With(caller+" depends on "+description, "")
 	}
+	ch.Overlay.ReuseNumber(ch.DB, f)
 	return schema.DropFunction(tx, f)
 }
 

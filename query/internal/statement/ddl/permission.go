@@ -42,14 +42,14 @@ func (ch *Change) permitByKind(p schemaPermit) error {
 		return p.changeType(s, ch.node)
 	}
 	switch n := ch.node; {
+	case n.GetCreateFunctionStmt() != nil, isRoutine(n.GetDefineStmt().GetKind()):
+		return p.createObject(createdName(n)) // the statement checks the owner of a routine that it replaces
 	case isAboutExtension(n), routineCommand(n) != "", statisticsCommand(n) != "", isRoutine(n.GetDropStmt().GetRemoveType()):
 		return nil // these statements check each object
 	case policyTable(n) != nil:
 		return p.requireRelationOwner(policyTable(n))
 	case n.GetCreateStmt() != nil:
 		return p.createTable(n.GetCreateStmt())
-	case n.GetCreateFunctionStmt() != nil:
-		return p.createFunction(n.GetCreateFunctionStmt())
 	case isRoutine(n.GetAlterOwnerStmt().GetObjectType()), n.GetAlterFunctionStmt() != nil:
 		return nil // the statement checks the function
 	case n.GetCreateTrigStmt() != nil:
@@ -59,9 +59,9 @@ func (ch *Change) permitByKind(p schemaPermit) error {
 	case n.GetViewStmt() != nil:
 		return p.createView(n.GetViewStmt())
 	case CreateTableAsOf(n) != nil:
-		return p.createRelation(CreateTableAsOf(n).Into.Rel)
+		return p.createObject(CreateTableAsOf(n).Into.Rel)
 	case n.GetCreateSeqStmt() != nil:
-		return p.createRelation(n.GetCreateSeqStmt().Sequence)
+		return p.createObject(n.GetCreateSeqStmt().Sequence)
 	case n.GetIndexStmt() != nil:
 		return p.createIndex(n.GetIndexStmt())
 	case n.GetAlterTableStmt() != nil:
@@ -135,19 +135,13 @@ type schemaPermit struct {
 	database *catalog.Database
 }
 
-// createRelation requires CREATE on the schema of a new relation, or TEMPORARY on the database for a temporary one.
-func (p schemaPermit) createRelation(r *pgquery.RangeVar) error {
+// createObject requires CREATE on the schema of a new object, or TEMPORARY on the database for a temporary one.
+func (p schemaPermit) createObject(r *pgquery.RangeVar) error {
 	if binder.IsTemporary(p.schema, r) {
 		return p.Require(acl.DatabaseObject(p.database), catalog.MayCreateTemporary)
 	}
 	namespace, _ := catalog.SplitName(binder.NewRelationName(p.schema, r))
 	return p.RequireCreate(p.schema, namespace)
-}
-
-// createFunction requires CREATE on the function's schema. The statement checks the owner of a function that it replaces.
-func (p schemaPermit) createFunction(s *pgquery.CreateFunctionStmt) error {
-	namespace, name := parse.QualifiedName(s.Funcname)
-	return p.createRelation(&pgquery.RangeVar{Schemaname: namespace, Relname: name})
 }
 
 // changeType requires CREATE on the schema in which a type is created or to which it moves. The statement checks the
@@ -159,8 +153,7 @@ func (p schemaPermit) changeType(s typeStatement, n *pgquery.Node) error {
 	if !s.creates {
 		return nil
 	}
-	namespace, name := parse.QualifiedName(s.names)
-	return p.createRelation(&pgquery.RangeVar{Schemaname: namespace, Relname: name})
+	return p.createObject(createdName(n))
 }
 
 // createView requires the privileges for a new relation, and for OR REPLACE the ownership of the existing view.
@@ -170,12 +163,12 @@ func (p schemaPermit) createView(s *pgquery.ViewStmt) error {
 			return err
 		}
 	}
-	return p.createRelation(s.View)
+	return p.createObject(s.View)
 }
 
 // createTable checks a new table, with the tables whose definitions it copies and to which its foreign keys refer.
 func (p schemaPermit) createTable(s *pgquery.CreateStmt) error {
-	if err := p.createRelation(s.Relation); err != nil {
+	if err := p.createObject(s.Relation); err != nil {
 		return err
 	}
 	for _, parent := range s.InhRelations {

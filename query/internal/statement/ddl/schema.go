@@ -76,6 +76,11 @@ func checkNewSchema(schema *catalog.Schema, name string) error {
 	return nil
 }
 
+// isSchemaName reports whether a name can qualify that of an existing object. pg_temp can once the session has a temporary schema.
+func isSchemaName(schema *catalog.Schema, name string) bool {
+	return system.Exists(schema, name) || (name == catalog.OwnTemporary && schema.TemporaryNamespace() != "")
+}
+
 // findSchema returns the schema with a name. It fails for system schemas, and for the temporary ones of other sessions.
 func findSchema(schema *catalog.Schema, name string) (*catalog.Namespace, error) {
 	switch n := schema.Namespace(name); {
@@ -215,8 +220,9 @@ func (ch *Change) setSchemaIn(tx *txn.Tx, schema *catalog.Schema) error {
 			return err
 		}
 	}
-	if namespace, _ := catalog.SplitName(name); catalog.IsTemporary(namespace) || catalog.IsTemporary(s.Newschema) || s.Newschema == catalog.OwnTemporary {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot move objects into or out of temporary schemas")
+	namespace, _ := catalog.SplitName(name)
+	if err := refuseTemporaryMove(namespace, s.Newschema); err != nil {
+		return err
 	}
 	target, err := findSchema(schema, s.Newschema)
 	if err != nil {

@@ -2,6 +2,7 @@ package ddl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
+	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
 	"github.com/phantomdb/phantomdb/query/internal/state/tablelock"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
@@ -30,11 +32,40 @@ func refuseKeptReferrers(schema *catalog.Schema, t *catalog.Table) error {
 	return nil
 }
 
+// createsTemporary reports whether the statement creates an object in the session's temporary schema.
+func (ch *Change) createsTemporary(schema *catalog.Schema) bool {
+	name := createdName(ch.node)
+	return name != nil && binder.IsTemporary(schema, name)
+}
+
+// createTemporarySchema creates the session's temporary schema, and returns the catalog with it in the search path.
+func (ch *Change) createTemporarySchema(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) (*catalog.Schema, error) {
+	if !ch.Runner.SupportsFormat(meta.FormatNamespaces) {
+		return nil, runner.ErrBeforeUpgrade("temporary objects are", "")
+	}
+	token, err := ch.Host.TemporaryToken(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if schema, err = schema.CreateNamespace(tx, catalog.Namespace{Temporary: token}); err != nil {
+		return nil, err
+	}
+	return ch.Host.UnderSearchPath(schema), nil
+}
+
+// refuseTemporaryMove returns an error if SET SCHEMA would move an object into or out of a temporary schema.
+func refuseTemporaryMove(from, to string) error {
+	if catalog.IsTemporary(from) || catalog.IsTemporary(to) || to == catalog.OwnTemporary {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot move objects into or out of temporary schemas")
+	}
+	return nil
+}
+
 // mayUseTemporary reports whether the statement can create or use temporary objects that only the session's overlay has. It must then run
 // in a transaction block.
 func (ch *Change) mayUseTemporary() bool {
 	n, schema := ch.node, ch.Host.LatestSchema()
-	if r := createdRelation(n); r != nil && binder.IsTemporary(schema, r) {
+	if ch.createsTemporary(schema) {
 		return ch.Runner.SupportsFormat(meta.FormatLockModes)
 	}
 	if !ch.Overlay.HasTemporary() || n.GetReassignOwnedStmt() != nil || n.GetDropOwnedStmt() != nil {
@@ -47,7 +78,7 @@ func (ch *Change) mayUseTemporary() bool {
 	return len(named) == 0 || slices.ContainsFunc(named, func(r tablelock.Request) bool { return r.Key == "" })
 }
 
-// DropTemporarySchema drops the schema of the session with a token, with all its temporary tables.
+// DropTemporarySchema drops the schema of the session with a token, with all its objects.
 func (ch *Change) DropTemporarySchema(ctx context.Context, token int64) error {
 	isOwn := func(n *catalog.Namespace) bool { return n.Temporary == token }
 	drop := func(tx *txn.Tx, schema *catalog.Schema) error {
@@ -68,6 +99,15 @@ func (ch *Change) DropTemporarySchema(ctx context.Context, token int64) error {
 	}
 	if err == nil && slices.ContainsFunc(public, isOwn) {
 		err = ch.changeSchema(ctx, drop)
+	}
+	if errors.Is(err, errRewrite) { // a type is dropped with a column of a permanent table's key
+		err = ch.Host.InTransaction(ctx, func() error {
+			schema, err := ch.beginSchemaChange(ctx)
+			if err != nil {
+				return err
+			}
+			return drop(ch.Host.Tx(), schema)
+		})
 	}
 	if err == nil {
 		ch.Runner.RemoveDropped(ctx)

@@ -59,7 +59,11 @@ func (ch *Change) bindAlterType(ctx context.Context, schema *catalog.Schema, t *
 		t.Access = t.Access.WithOwner(owner)
 		return err
 	case n.GetAlterObjectSchemaStmt().Newschema != t.SchemaName():
-		return nameType(schema, t, n.GetAlterObjectSchemaStmt().Newschema, t.Name)
+		target := n.GetAlterObjectSchemaStmt().Newschema
+		if err := refuseTemporaryMove(t.Namespace, target); err != nil {
+			return err
+		}
+		return nameType(schema, t, target, t.Name)
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package ddl
 
 import (
-	"cmp"
 	"context"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -95,9 +94,9 @@ func (ch *Change) createTypeIn(tx *txn.Tx, schema *catalog.Schema, s typeStateme
 	if !ch.Runner.SupportsFormat(meta.FormatTypes) {
 		return runner.ErrBeforeUpgrade("enums, domains and composite types are", "Nodes of the old version cannot read them.")
 	}
-	namespace, name := parse.QualifiedName(s.names)
+	name := asRangeVar(s.names)
 	var t catalog.Type
-	if err := nameType(schema, &t, cmp.Or(namespace, schema.CreationNamespace()), name); err != nil {
+	if err := nameType(schema, &t, binder.CreationNamespace(schema, name), name.Relname); err != nil {
 		return err
 	}
 	t.Access = ch.newAccess(schema, catalog.TypeObject, t.SchemaName())
@@ -135,14 +134,11 @@ func (ch *Change) createTypeIn(tx *txn.Tx, schema *catalog.Schema, s typeStateme
 	return err
 }
 
-// nameType sets the namespace and name of t. It fails if a type or table has the name, or if the namespace is missing
-// or temporary.
+// nameType sets the namespace and name of t. It fails if a type or table has the name, or if the namespace is missing.
 func nameType(schema *catalog.Schema, t *catalog.Type, namespace, name string) error {
 	switch qualified := catalog.QualifiedName(namespace, name); {
 	case namespace == "":
 		return sqlstate.New(sqlstate.UndefinedSchema, "no schema has been selected to create in")
-	case namespace == catalog.OwnTemporary || catalog.IsTemporary(namespace):
-		return sqlstate.New(sqlstate.FeatureNotSupported, "a temporary type is not supported")
 	case schema.Types[qualified] != nil || schema.Table(qualified) != nil: // in PostgreSQL each table has a type
 		return sqlstate.New(sqlstate.DuplicateObject, "type %q already exists", name)
 	}
@@ -176,7 +172,7 @@ func (ch *Change) findOwnedType(schema *catalog.Schema, names []*pgquery.Node, d
 	namespace, name := parse.QualifiedName(names)
 	t := schema.FindType(namespace, name)
 	switch {
-	case namespace != "" && !system.Exists(schema, namespace):
+	case namespace != "" && !isSchemaName(schema, namespace):
 		return nil, sqlstate.New(sqlstate.UndefinedSchema, "schema %q does not exist", namespace)
 	case t == nil && system.IsTypeName(name) && (namespace == "" || namespace == system.Catalog):
 		return nil, acl.Denied("permission denied: %q is a built-in type", name)
