@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -19,8 +20,9 @@ import (
 const maxReported = 20
 
 // Types generates statements with values of each type in each position: as a column, a literal, a parameter in text or binary format,
-// an element of an array, a branch of CASE, an argument of a function and so on. It reports those whose rows or types differ between
-// two empty databases, and returns the counts of the others. The reference must sort by bytes, and know the case of all letters.
+// an element of an array, a branch of CASE, an argument of a function and so on. It runs them under random output settings, reports those
+// whose rows or types differ between two empty databases, and returns the counts of the others.
+// The reference must sort by bytes, and know the case of all letters.
 func Types(t testing.TB, seed uint64, statements int, ours, reference *pgconn.PgConn) (c Counts) {
 	t.Helper()
 	r := rand.New(rand.NewPCG(seed, 7))
@@ -29,11 +31,12 @@ func Types(t testing.TB, seed uint64, statements int, ours, reference *pgconn.Pg
 	for _, s := range sides {
 		s.create(script)
 	}
+	var settings string
 	for i, reported := 0, 0; i < statements && reported < maxReported; i++ {
-		if i%100 == 0 { // the zones are on two dates at each time
-			set := pick(r, []string{"set timezone = 'UTC'", "set timezone = 'Pacific/Kiritimati'", "set timezone = 'Pacific/Pago_Pago'"})
-			sides[0].mustRun(set)
-			sides[1].mustRun(set)
+		if i%statementsPerSettings == 0 {
+			settings = randomSettings(r)
+			sides[0].mustRun(settings)
+			sides[1].mustRun(settings)
 		}
 		g := &typedStatement{Rand: r, family: pick(r, families), tables: tables}
 		g.generate()
@@ -44,7 +47,7 @@ func Types(t testing.TB, seed uint64, statements int, ours, reference *pgconn.Pg
 		case got.code != "" && want.code != "" && got.code != sqlstate.InternalError: // either side may report another of its errors first
 			c.Errors++
 		case got.code != want.code || !slices.Equal(got.lines, want.lines):
-			t.Errorf("PHANTOM_SEED=%d generates\n%v\nis       %q\nexpected %q", seed, g, got.lines, want.lines)
+			t.Errorf("PHANTOM_SEED=%d generates\n%s;\n%v\nis       %q\nexpected %q", seed, settings, g, got.lines, want.lines)
 			reported++
 		case len(got.lines) > 1:
 			c.Rows++
@@ -53,6 +56,29 @@ func Types(t testing.TB, seed uint64, statements int, ours, reference *pgconn.Pg
 		}
 	}
 	return c
+}
+
+// statementsPerSettings is how many statements of Types run under the same settings.
+const statementsPerSettings = 50
+
+// outputSettings are the settings that change the text of values, with some values of each.
+var outputSettings = []struct {
+	name   string
+	values []string
+}{
+	{"timezone", []string{"UTC", "Pacific/Kiritimati", "Pacific/Pago_Pago"}}, // on two dates at each time
+	{"datestyle", []string{"ISO, MDY", "ISO, DMY", "German, DMY", "SQL, MDY", "Postgres, DMY"}},
+	{"intervalstyle", []string{"postgres", "postgres_verbose", "sql_standard", "iso_8601"}},
+	{"extra_float_digits", []string{"1", "0", "-3"}},
+}
+
+// randomSettings returns a statement that sets each of outputSettings.
+func randomSettings(r *rand.Rand) string {
+	calls := make([]string, len(outputSettings))
+	for i, s := range outputSettings {
+		calls[i] = fmt.Sprintf("set_config('%s', '%s', false)", s.name, pick(r, s.values))
+	}
+	return "select " + strings.Join(calls, ", ")
 }
 
 // typeScript returns the definitions for all families, and the table of each type.

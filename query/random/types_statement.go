@@ -36,12 +36,12 @@ func (g *typedStatement) generate() {
 	case g.family == &clockFamily, n < 4 && g.family.expressions != nil:
 		g.selects(strings.ReplaceAll(pick(g.Rand, g.family.expressions), "@", g.operand(t, 2)))
 	case n < 7:
-		g.selects(strings.ReplaceAll(pick(g.Rand, []string{"@", "@", "concat(@, '|')", "to_jsonb(@)", "@::text", "row(@)::text", "pg_typeof(@)::text"}), "@", g.operand(t, 2)))
+		g.selects(strings.ReplaceAll(pick(g.Rand, append([]string{"@", "@", "@", "pg_typeof(@)::text"}, outputs...)), "@", g.operand(t, 2)))
 	case n < 8 && !t.domain:
 		g.selects(strings.ReplaceAll(pick(g.Rand, []string{"@", "jsonb_build_object('list', @)", "@::text[]", "(select count(distinct e) from unnest(@) e)"}), "@", g.array(t)))
 	case n < 11:
 		g.selects(g.condition(g.operand(t, 2), t))
-	case n < 14: // which can use the index
+	case n < 14, n >= 16 && g.family == &operatorFamily: // which can use the index; PostgreSQL has no full join by a created operator
 		g.from, g.where = append(g.from, table+" t"), append(g.where, "")
 		g.where[0] = g.condition("t.v", t)
 		g.selects("t.id")
@@ -86,7 +86,10 @@ func (g *typedStatement) anyType() *sampleType { return pick(g.Rand, g.family.ty
 // condition returns a comparison of x, which has type t, with other values.
 func (g *typedStatement) condition(x string, t *sampleType) string {
 	other := g.anyType()
-	switch n := g.IntN(10); {
+	switch n := g.IntN(12); {
+	case n >= 10:
+		forms := []string{"%s = any(array[%s, %s])", "%s <> all(array[%s, %s])", "%s between %s and %s", "case %s when %s then true when %s then false end"}
+		return fmt.Sprintf(pick(g.Rand, forms), x, g.operand(other, 1), g.operandOrUntyped(other))
 	case n < 4:
 		return x + " " + pick(g.Rand, comparisons) + " " + g.operandOrUntyped(other)
 	case n < 6 || other.domain:

@@ -21,6 +21,12 @@ type family struct {
 	expressions []string
 }
 
+// outputs are templates that convert a value of any type to text or JSON.
+var outputs = []string{
+	"concat(@, '|')", "to_jsonb(@)", "@::text", "row(@)::text", "'|'::text || @", "@ || '|'::varchar", "json_build_object('v', @)::text",
+	"(select jsonb_agg(u) from (select @ as v) u)", "concat_ws('|', variadic array[@])", "format('%L', @)", "raised(@)",
+}
+
 var (
 	shortStrings = []string{"a", "a ", "ab", "ab ", "", " a", "É", "é"}
 	wholeNumbers = []string{"0", "1", "2", "5"}
@@ -49,12 +55,17 @@ var clockFamily = family{
 	},
 }
 
+// operatorFamily has a domain whose operators ignore case, and its base type.
+var operatorFamily = family{types: []*sampleType{mailType, mailType, mailType, {name: "text", values: mailType.values}}}
+
+var mailType = &sampleType{name: "mail", values: []string{"a", "A", "b", "B"}, domain: true}
+
 var families = []*family{
-	&stringFamily, &stringFamily, &stringFamily, &stringFamily, &clockFamily,
+	&stringFamily, &stringFamily, &stringFamily, &stringFamily, &clockFamily, &operatorFamily, &operatorFamily,
 	{types: []*sampleType{
 		{name: "smallint", values: wholeNumbers}, {name: "int", values: wholeNumbers}, {name: "bigint", values: wholeNumbers},
 		{name: "numeric", values: []string{"0", "1", "1.0", "2.50"}}, {name: "numeric(4,1)", values: []string{"0", "1", "2.5"}},
-		{name: "real", values: []string{"0", "1", "2.5"}}, {name: "float8", values: []string{"0", "1", "2.5"}}, {name: "digit", values: []string{"0", "1", "2"}, domain: true},
+		{name: "real", values: []string{"0", "1", "2.5"}}, {name: "float8", values: []string{"0", "1", "2.5", "0.1234567890123456"}}, {name: "digit", values: []string{"0", "1", "2"}, domain: true},
 	}, expressions: []string{"@ + 1", "-@", "abs(@)", "@::digit", "as_digit(@::int)", "to_flag(@)"}},
 	{types: []*sampleType{
 		{name: "date", values: []string{"2000-01-01", "2000-01-02", "infinity"}},
@@ -62,9 +73,9 @@ var families = []*family{
 		{name: "timestamptz", values: []string{"2000-01-01", "2000-01-01 10:00:00.5+00"}},
 	}, expressions: []string{"@ + interval '1 day'", "@::date"}},
 	{types: []*sampleType{{name: "time", values: []string{"00:00", "10:00:00.5"}}}},
-	{types: []*sampleType{{name: "interval", values: []string{"1 month", "30 days", "10:00"}, keyless: true}}},
+	{types: []*sampleType{{name: "interval", values: []string{"1 month", "30 days", "10:00"}, keyless: true}}, expressions: outputs},
 	{types: []*sampleType{{name: "bool", values: []string{"true", "false"}}}, expressions: []string{"to_flag(@)"}},
-	{types: []*sampleType{{name: "bytea", values: []string{"", `\x00`, "a "}}}},
+	{types: []*sampleType{{name: "bytea", values: []string{"", `\x00`, "a "}}}, expressions: []string{"@ || @", "@ || 'a'", "@ || 'a'::text", "'a'::char(2) || @"}},
 	{types: []*sampleType{{name: "uuid", values: []string{"a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11", "00000000-0000-0000-0000-000000000000"}}}},
 	{types: []*sampleType{{name: "jsonb", values: []string{"1", "1.0", `{"a": "b "}`}}}, expressions: []string{"to_flag(@)"}},
 	{types: []*sampleType{{name: "inet", values: []string{"10.0.0.0/8", "10.0.0.1"}}, {name: "cidr", values: []string{"10.0.0.0/8", "::/0"}}}},
@@ -89,6 +100,14 @@ var typeDefinitions = []string{
 	"create function to_time(s text) returns timestamptz language plpgsql as $$ begin return s; end $$",
 	"create function to_flag(v anyelement) returns bool language plpgsql as $$ declare b bool; begin b := v; return b; end $$",
 	"create function same(v anyelement) returns anyelement language plpgsql as $$ begin return v; end $$",
+	"create function raised(v anyelement) returns text language plpgsql as $$ begin raise '%', v; exception when others then return sqlerrm; end $$",
+	"create domain mail as text",
+	"create function mail_eq(a mail, b mail) returns bool language sql immutable as 'select lower(a) = lower(b)'",
+	"create function mail_ne(a mail, b mail) returns bool language plpgsql immutable as 'begin return lower(a) <> lower(b); end'",
+	"create function mail_ge(a mail, b mail) returns bool language sql immutable as 'select lower(a) >= lower(b)'",
+	"create operator = (leftarg = mail, rightarg = mail, function = mail_eq)",
+	"create operator <> (leftarg = mail, rightarg = mail, function = mail_ne)",
+	"create operator >= (leftarg = mail, rightarg = mail, function = mail_ge)",
 }
 
 // definitions returns the table of a type, with a row for each value and one for null, and two functions that return their argument.
