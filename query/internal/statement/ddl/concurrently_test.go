@@ -15,6 +15,8 @@ import (
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
+	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
 var blockLevels = []string{"serializable", "repeatable read", "read committed"}
@@ -265,6 +267,38 @@ func TestConcurrentIndexSparesWriterOfBackfilledRow(t *testing.T) {
 		require.NoError(t, <-done)
 		requireEntries(t, w, admin)
 	})
+}
+
+// The build has waited for one writer, and so is older than the next one, whose entries it needs in the opposite order.
+func TestConcurrentIndexYieldsToLaterWriter(t *testing.T) {
+	for _, policy := range []lock.Policy{lock.Detect, lock.WoundWait} {
+		for _, level := range blockLevels {
+			t.Run(fmt.Sprint(policy, "/", level), func(t *testing.T) {
+				virtualtime.Test(t, func(t *testing.T) {
+					w := sqltest.Boot(t, 3, 2, func(o *txn.Options) { o.Policy = policy })
+					sessions := w.Sessions(t)
+					admin, first, second := sessions[0], sessions[1], sessions[2]
+					sqltest.RunEach(t, admin, "create table t (id int primary key, n int)", "insert into t values (1, 1), (2, 2), (3, 3)")
+					sqltest.RunEach(t, first, "begin", "insert into t values (4, 4)")
+					done := runBehind(t, admin, "create unique index concurrently x on t (n)", 5*time.Second)
+					// Each writer begins while the build waits for the one before it.
+					for _, next := range [][]string{
+						{"begin", "insert into t values (5, 5)"},
+						{"begin", "update t set n = 20 where id = 2"},
+						{"begin isolation level " + level, "update t set n = 30 where id = 3"},
+					} {
+						sqltest.RunEach(t, second, next...)
+						run(t, first, "rollback")
+						time.Sleep(5 * time.Second)
+						first, second = second, first
+					}
+					sqltest.RunEach(t, first, "delete from t where id = 1", "commit")
+					require.NoError(t, <-done)
+					requireEntries(t, w, admin)
+				})
+			})
+		}
+	}
 }
 
 // An old writer neither adds entries nor deletes those of new writers.

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"runtime"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/state/monitor"
+	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/statement/bulk"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -31,6 +33,8 @@ const (
 	maxRecheckRows = 200
 	// maxBackfillReaders is how many goroutines it takes to keep the one sorter busy.
 	maxBackfillReaders = 4
+	// lockedEntryPause is how often the backfill tries an entry that a writer has locked.
+	lockedEntryPause = 20 * time.Millisecond
 )
 
 // A backfill writes the index entries of the rows at one timestamp.
@@ -233,6 +237,10 @@ func (b *backfill) writeCurrentEntries(ctx context.Context, block []txn.Row) err
 			}
 			return rowwriter.AddEntries(ctx, tx, t, b.x, rows, keys)
 		})
+		if errors.Is(err, rowwriter.ErrEntryLocked) {
+			chunk, limit = nil, max(limit/4, 1) // after the doublings below that is half as many rows, which get past busy writers sooner
+			err = runner.Sleep(ctx, lockedEntryPause)
+		}
 		if err != nil {
 			return err
 		}

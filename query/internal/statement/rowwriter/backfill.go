@@ -2,6 +2,7 @@ package rowwriter
 
 import (
 	"context"
+	"errors"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
@@ -38,4 +39,17 @@ func LockBackfilled(ctx context.Context, tx *txn.Tx, t *catalog.Table, before, a
 		return nil
 	}
 	return lockwait.LockAll(ctx, tx, keys, lock.Exclusive)
+}
+
+// ErrEntryLocked says that a writer has locked an entry which the backfill needs. The backfill must roll back, and try again later.
+var ErrEntryLocked = errors.New("an entry of the index is locked")
+
+// lockUnlessHeld locks entries for the backfill. It never waits: as the older one it could make the holder the victim of a deadlock, or
+// wound it.
+func lockUnlessHeld(ctx context.Context, tx *txn.Tx, keys []string) error {
+	held, err := tx.Lock(ctx, keys, txn.LockOptions{NoWait: true})
+	if len(held) > 0 {
+		return ErrEntryLocked
+	}
+	return err
 }

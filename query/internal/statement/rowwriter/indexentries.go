@@ -223,22 +223,25 @@ func visitEntries(list []IndexedRow, visit func(key string, data []byte)) {
 	}
 }
 
-// AddEntries writes the entries of stored rows in index x. It fails at a duplicate in a unique index. In an inverted index it writes
-// only the entries with the keys in onlyKeys.
+// AddEntries writes those entries of stored rows in index x whose keys are in onlyKeys: a writer has added any other. It fails at a
+// duplicate in a unique index, and with ErrEntryLocked.
 func AddEntries(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Index, rows []txn.Row, onlyKeys map[string]bool) error {
 	list, err := IndexEntriesOf(ctx, tx, t, x, rows)
 	if err != nil {
 		return err
 	}
 	if x.Inverted() {
-		return addTokens(tx, list, onlyKeys)
+		return addTokens(ctx, tx, list, onlyKeys)
 	}
-	list = slices.DeleteFunc(list, func(r IndexedRow) bool { return r.Key == "" })
-	unique := []string(nil)
+	list = slices.DeleteFunc(list, func(r IndexedRow) bool { return !onlyKeys[r.Key] })
+	var keys, unique []string
 	for _, e := range list {
-		if e.Unique {
+		if keys = append(keys, e.Key); e.Unique {
 			unique = append(unique, e.Key)
 		}
+	}
+	if err := lockUnlessHeld(ctx, tx, keys); err != nil {
+		return err
 	}
 	if err := tx.PrefetchAbsent(ctx, unique); err != nil {
 		return err

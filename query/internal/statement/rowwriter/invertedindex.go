@@ -1,6 +1,7 @@
 package rowwriter
 
 import (
+	"context"
 	"iter"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -53,16 +54,18 @@ func deleteTokens(s rowStore, t *catalog.Table, values, next []value.Value) erro
 }
 
 // addTokens writes those entries of rows in their inverted index whose keys are in onlyKeys.
-func addTokens(tx *txn.Tx, rows []IndexedRow, onlyKeys map[string]bool) error {
+func addTokens(ctx context.Context, tx *txn.Tx, rows []IndexedRow, onlyKeys map[string]bool) error {
+	var keys []string
 	for i := range rows {
 		for key, data := range rows[i].TokenEntries() {
 			if !onlyKeys[key] {
 				continue
 			}
+			keys = append(keys, key)
 			if err := tx.Put(key, data); err != nil {
 				return err
 			}
 		}
 	}
-	return nil
+	return lockUnlessHeld(ctx, tx, keys)
 }
