@@ -70,6 +70,17 @@ func TestWaitsAsPostgreSQL(t *testing.T) {
 // PHANTOM_MODE=standard runs more of them.
 func TestRandomInterleavings(t *testing.T) {
 	t.Parallel()
+	compareRandomOrders(t, interleave.Random)
+}
+
+// Random statements lock the same rows as on PostgreSQL, at each isolation level.
+func TestRandomRowLocks(t *testing.T) {
+	t.Parallel()
+	compareRandomOrders(t, interleave.RandomRowLocks)
+}
+
+func compareRandomOrders(t *testing.T, generate func(seed uint64) (*interleave.Spec, []*interleave.Step)) {
+	t.Helper()
 	reference, ours := bothSides(t, 2)(t)
 	rounds, compared, steps := uint64(slowtest.Rounds(8, 15)), 0, 0
 	if harness.CurrentMode() == harness.ModeStandard {
@@ -77,7 +88,7 @@ func TestRandomInterleavings(t *testing.T) {
 	}
 	for i := range rounds {
 		seed := harness.Seed() + i
-		spec, order := interleave.Random(seed)
+		spec, order := generate(seed)
 		compare := func(order []*interleave.Step) ([]string, int) {
 			lines, conclusive, err := interleave.CompareRandom(t.Context(), spec, order, reference, ours)
 			require.NoError(t, err, "PHANTOM_SEED=%d", seed)

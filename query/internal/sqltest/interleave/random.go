@@ -70,6 +70,20 @@ create trigger late after [insert|update|delete] on loose for each row execute f
 
 var placeholder = regexp.MustCompile(`#|@|\[[^\]]*\]`)
 
+// fillTemplate replaces each placeholder by one of its choices.
+func fillTemplate(r *rand.Rand, template string, tables []string) string {
+	return placeholder.ReplaceAllStringFunc(template, func(p string) string {
+		switch p {
+		case "#":
+			return strconv.Itoa(1 + r.IntN(4))
+		case "@":
+			return tables[r.IntN(len(tables))]
+		}
+		choices := strings.Split(p[1:len(p)-1], "|")
+		return fillTemplate(r, choices[r.IntN(len(choices))], tables)
+	})
+}
+
 var exclusiveStatement = regexp.MustCompile(`^(alter table|truncate|lock table) (parent|child)( add| cascade| in (access )?exclusive|$)`)
 
 // excludesChecks reports whether a step conflicts with the table lock of a foreign key check.
@@ -79,17 +93,7 @@ func excludesChecks(s *Step) bool { return exclusiveStatement.MatchString(s.SQL)
 func Random(seed uint64) (*Spec, []*Step) {
 	r := rand.New(rand.NewPCG(seed, 65))
 	oneOf := func(list ...string) string { return list[r.IntN(len(list))] }
-	fill := func(template string) string {
-		return placeholder.ReplaceAllStringFunc(template, func(p string) string {
-			switch p {
-			case "#":
-				return strconv.Itoa(1 + r.IntN(4))
-			case "@":
-				return oneOf("parent", "child", "loose")
-			}
-			return oneOf(strings.Split(p[1:len(p)-1], "|")...)
-		})
-	}
+	fill := func(template string) string { return fillTemplate(r, template, []string{"parent", "child", "loose"}) }
 	s := &Spec{Setup: []string{fill(randomSetup)}, Sessions: make([]Session, 2+r.IntN(3)/2)}
 	for i := range s.Sessions {
 		session := &s.Sessions[i]
@@ -115,7 +119,7 @@ func Random(seed uint64) (*Spec, []*Step) {
 	return s, s.shuffle(r)
 }
 
-// CompareRandom runs an order of Random on both sides, and returns the differences. conclusive is the number of steps that it could compare.
+// CompareRandom runs an order of Random or RandomRowLocks on both sides, and returns the differences. conclusive is the number of steps that it could compare.
 func CompareRandom(ctx context.Context, s *Spec, order []*Step, postgres, cluster *Database) (lines []string, conclusive int, err error) {
 	want, err := postgres.Run(ctx, s, order)
 	if err != nil {
