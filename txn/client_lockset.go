@@ -155,11 +155,37 @@ func (t *Tx) restoreModes(ctx context.Context, keys []string) error {
 // LockMode returns the mode in which the transaction has locked a key, 0 for none. Above ReadCommitted it knows only of Lock.
 func (t *Tx) LockMode(key string) lock.Mode { return t.locks.guards[key].mode }
 
-// Unlock releases the locks of a transaction at ReadCommitted on keys that it has read and found it does not need. It skips written keys.
+// maxSearchedLocks bounds the work of MayHaveLock.
+const maxSearchedLocks = 1 << 10
+
+// MayHaveLock reports whether the transaction has locked a key in any mode. Above ReadCommitted it is true for all keys once the
+// transaction has about a thousand locks, or Stream has sent writes.
+func (t *Tx) MayHaveLock(key string) bool {
+	if t.LockMode(key) != 0 {
+		return true
+	}
+	return !t.guarding && (len(t.locks.granted) > maxSearchedLocks || len(t.buffer.streamed) > 0 || slices.Contains(t.locks.granted, key))
+}
+
+// Unlock releases the locks on keys that the transaction has read and found it does not need. It skips written keys. The locks must be
+// later than the last call of MarkLocks.
 func (t *Tx) Unlock(ctx context.Context, keys []string) error {
+	unfenced := make(map[string]bool, len(keys)) // by key: whether lockSet.granted had it
+	for _, key := range keys {
+		if _, wrote := t.buffer.latest[key]; !wrote {
+			unfenced[key] = false
+		}
+	}
+	t.locks.granted = slices.DeleteFunc(t.locks.granted, func(key string) bool {
+		_, releases := unfenced[key]
+		if releases {
+			unfenced[key] = true
+		}
+		return releases
+	})
 	keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
-		_, wrote := t.buffer.latest[key]
-		return wrote || t.LockMode(key) == 0
+		wasGranted, releases := unfenced[key]
+		return !releases || (!wasGranted && t.LockMode(key) == 0)
 	})
 	if len(keys) == 0 {
 		return nil
