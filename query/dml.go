@@ -76,9 +76,6 @@ func (w *writer) feed(ctx context.Context, each func(row []value.Value) error) (
 	} else {
 		defer rows.Close()
 	}
-	if source.calls != 0 { // its functions may have locked the same rows
-		st.changes.Tentative = nil
-	}
 	if err == nil {
 		err = w.addAll(ctx, rows)
 	}

@@ -108,8 +108,10 @@ func (w *writer) boundReturned() {
 func (w *writer) addAll(ctx context.Context, rows *rowwriter.ChangedRows) (err error) {
 	st, c, isLarge := w.st, w.change, rows.ExceedsChunk()
 	st.session.grant.admitChunks(ctx, w.tx, rows)
-	if err := st.releaseUnmatched(ctx, w.tx, rows); err != nil {
-		return err
+	if rows.More == nil && st.planned != nil {
+		if err := st.releaseUnused(ctx, w.tx, rows.Rows); err != nil {
+			return err
+		}
 	}
 	if isLarge {
 		w.boundReturned()

@@ -125,7 +125,7 @@ func (st *statement) showToProbe(p *compiled) error {
 		return nil
 	}
 	bound := p.query.bound
-	f.probe.Enter(st.scan.Text(), p.locks() || bound.Changes || bound.Within, bound.Procedures)
+	f.probe.Enter(st.scan.Text(), p.locks() || bound.Changes, bound.Procedures)
 	f.commits = f.commits || p.change != nil || bound.Changes || bound.Procedures
 	if p.change != nil {
 		f.changed = p.change.Table

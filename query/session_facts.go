@@ -114,8 +114,6 @@ func (s *Session) factValue(f system.Fact) value.Value {
 	case system.Activity, system.DatabaseStatistics, system.TableStatistics, system.IndexStatistics, system.StatementStatistics, system.StatementInfo,
 		system.Locks, system.Encryption, system.GSSAPI, system.Conflicts, system.TimeStatistics, system.NodeStatistics:
 		return function.Table(s.statisticRows(f))
-	case system.Spare: // for the estimates of the first try: see statement.skipLocked
-		return value.NewInt(value.Int8, 0)
 	}
 	return function.Table(s.roleView().Rows(f))
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
-	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/statement/plexec"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
@@ -95,10 +94,9 @@ const (
 	byVolatileFunction
 	byStableFunction
 	byWithClause
-	byLockingClause // a locking subquery, which runs before the statement around it
-	byForeignKey    // a check or an action
-	byDDL           // it fills a table
-	byTruncate      // it deletes the rows of a temporary table, without triggers and foreign keys
+	byForeignKey // a check or an action
+	byDDL        // it fills a table
+	byTruncate   // it deletes the rows of a temporary table, without triggers and foreign keys
 )
 
 // A parent is what a statement inherits from the statement around it. A client's statement has the zero value.
@@ -129,8 +127,7 @@ func (st *statement) asParent(kind parentKind, tx *txn.Tx, began time.Time) pare
 
 // retries is all that a failed attempt leaves to the next, apart from the rows to lock first: see runningStatement.
 type retries struct {
-	tries     int32 // the statement's transactions that were aborted
-	onlyLocks bool  // it is a query that runs in a transaction block of its own only because it locks rows
+	tries int32 // the statement's transactions that were aborted
 }
 
 // hasFailed reports whether a transaction of the statement or of its parent was aborted.
@@ -143,11 +140,10 @@ type attempt struct {
 	planned    *compiled     // nil until the plan runs
 	values     []value.Value // of all parameters of that plan: see compiled
 
-	command *command          // nil unless it runs other statements, or is a part of one that does
-	changes rowsource.Changes // the rows that it locks while it reads them
-	locks   []plan.Lock       // likewise for SELECT ... FOR UPDATE
-	spools  *exec.Spools      // see sharedSpools; may be nil
-	report  *exec.Report      // what operators did; may be nil
+	command *command // nil unless it runs other statements, or is a part of one that does
+	locks   rowsource.Locks
+	spools  *exec.Spools // see sharedSpools; may be nil
+	report  *exec.Report // what operators did; may be nil
 
 	verify        bool // check results: see verifyResult
 	undecided     bool // verifyResult could not judge a result
@@ -166,7 +162,7 @@ type runningStatement struct {
 	scan    parse.Scanner // finds the constants of the query string
 	planKey []byte        // the buffer for the key in the plan cache
 
-	lockedKeys [][]string             // the keys that a transaction's first statement has locked, for its next try
+	lockedKeys *rowsource.LockedKeys  // the keys that a transaction's first statement has locked, for its next try
 	matched    *rowwriter.ChangedRows // the rows that the last try has matched
 	matchedBy  *binder.Change         // its change
 

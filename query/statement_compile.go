@@ -99,9 +99,6 @@ func (st *statement) bindTree(ctx context.Context, c *compiled, n *pgquery.Node,
 		env := binder.EnvironmentOf(ctx)
 		env.IsWithQuery = true
 		ctx = binder.WithEnvironment(ctx, env)
-	case st.kind == byLockingClause:
-		c.command = "SELECT"
-		return binder.BindSubquery(ctx, c.schema, st.sql, n.GetSelectStmt(), params, st.returned...)
 	case st.embedded != nil && st.embedded.FormerTypes && n.GetSelectStmt() != nil:
 		c.command = "SELECT"
 		return binder.BindFormer(ctx, c.schema, st.sql, n.GetSelectStmt(), params, st.returned...)
@@ -121,9 +118,9 @@ func errNoParameter(n int) error {
 	return sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", n)
 }
 
-// limitRows ends a query of a procedure after the rows that it reads, unless n is 0. SKIP LOCKED applies a limit by itself.
+// limitRows ends a query of a procedure after the rows that it reads, unless n is 0.
 func limitRows(q *plan.Query, n int) {
-	if n > 0 && plan.SoleExpression(q) == nil && !plan.HasSkipLocked(q.Locks) {
+	if n > 0 && plan.SoleExpression(q) == nil {
 		q.Rel = plan.LimitRows(q.Rel, n)
 	}
 }
@@ -186,8 +183,7 @@ func (st *statement) optimize(ctx context.Context, c *compiled, q *plan.Query, c
 	if c.change == nil || c.change.Conflict == nil && q == c.change.Rows {
 		c.needs = c.query.needs
 	}
-	c.rejectsRows = c.locks() && plan.MayRejectRows(c.query.optimized.Rel)
-	c.changesRange = c.rejectsRows && c.change != nil && c.change.Old && !st.session.engine.runner.IsSingleNode() && plan.ReturnsKeyRange(c.query.optimized.Rel)
+	st.planLocks(c)
 	if cached {
 		c.query.compileRowPlan()
 		for i := range c.query.choices {
@@ -278,12 +274,13 @@ func optimizeQuery(ctx context.Context, q *plan.Query, joins plan.JoinOptions, s
 		copied := plan.CopiedVolatileCall(q.Rel, best.Rel)
 		invariant.Always(copied == nil, "the optimizer has copied %v in\n%s", copied, plan.Tree(q.Rel))
 	}
-	if r.needs = q.Needs; !q.Changes && !q.Within { // otherwise parts of the query run by plans of their own
+	r.needs = q.Needs
+	if !q.Changes { // otherwise parts of the query run by plans of their own
 		r.needs = binder.WithoutUnusedCalls(q.Needs, best.Rel)
 	}
 	r.Query, r.optimized, r.choices = distributed, best, plan.ParameterPredicates(best.Rel, known)
 	if q.Procedures {
-		r.calls = plan.CallsBelow(r.Rel)
+		r.calls = plan.CallsBelow(r.Rel) &^ plan.CallsLock
 	}
 	plan.MarkCarried(q, distributed)
 	r.program, err = exec.CompileContext(ctx, r.Rel, r.Outputs())

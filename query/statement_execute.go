@@ -11,9 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/exec"
-	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
-	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/statement/plexec"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"
@@ -32,7 +30,7 @@ func (s *Session) writing(ctx context.Context, began time.Time) context.Context 
 // fires the BEFORE STATEMENT triggers.
 func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled) error {
 	c := p.change
-	if tx != nil && (c != nil && c.Old || c == nil && p.query.Hidden > 0) {
+	if tx != nil && ((c != nil && c.Old) || len(p.query.Locks) > 0) {
 		if err := st.session.engine.checkLockMemory(tx); err != nil {
 			return err
 		}
@@ -42,18 +40,8 @@ func (st *statement) beginExecution(ctx context.Context, tx *txn.Tx, p *compiled
 			return err
 		}
 	}
-	if c != nil && c.Old && c.Merges == nil && !c.Table.IsView() {
-		// Outside a transaction block a conflict is rare, and a retry costs less than locks.
-		isOptimistic := st.session.block.tx == nil && !st.hasFailed() && !lockwait.HasTimeout(ctx)
-		st.changes = rowsource.Changes{Table: c.Table, Mode: rowwriter.RowMode(c), OnlyContended: isOptimistic}
-		if binder.RoutedFamily(c) != nil { // its rows are locked when all are known
-			st.changes.Table = nil
-		} else if !isOptimistic && p.rejectsRows && tx.PerStatement() && tx.Format() >= meta.FormatLockModes {
-			st.changes.Tentative, st.changes.IsRange = new([]string), p.changesRange
-		}
-		if err := st.lockChanged(ctx, tx, p); err != nil {
-			return err
-		}
+	if err := st.beginLocks(ctx, tx, p); err != nil {
+		return err
 	}
 	if st.command == nil {
 		return nil
@@ -120,10 +108,15 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 	rows, err := [][]value.Value(nil), exec.ErrNeedsProgram
 	needsBatches := toCursor || (q.drawsMany && !st.session.engine.runner.IsSingleNode())
 	if p := cmp.Or(q.rowPlan, q.pagePlan); p != nil && st.report == nil && !needsBatches {
+		st.locks.MayRepeat = p == q.pagePlan
 		rows, err = st.runRowPlan(ctx, tx, p, params, now)
 	}
 	if errors.Is(err, exec.ErrNeedsProgram) {
+		st.locks.Restart()
 		rows, err = st.runProgram(ctx, tx, q, params, now, into)
+	}
+	if st.locks.Found != nil && !tx.PerStatement() {
+		st.session.running.lockedKeys = st.locks.Found
 	}
 	if err == nil && st.verify {
 		err = st.verifyResult(ctx, tx, q, params, now, rows)
@@ -162,7 +155,7 @@ func (st *statement) castArguments(types []value.Type, now value.Value) ([]value
 // runRowPlan runs a query one row at a time. Its few rows stay in memory.
 func (st *statement) runRowPlan(ctx context.Context, tx *txn.Tx, p *exec.RowPlan, params []value.Value, now value.Value) ([][]value.Value, error) {
 	s := st.session
-	rows, err := st.evalRowPlan(ctx, rowsource.Transaction{Runner: s.engine.runner, Tx: tx, Before: st.readsBefore(), Changes: &st.changes, Locks: st.locks}, p, params, now)
+	rows, err := st.evalRowPlan(ctx, rowsource.Transaction{Runner: s.engine.runner, Tx: tx, Before: st.readsBefore(), Locks: &st.locks}, p, params, now)
 	if err != nil || !s.Streams {
 		return rows, err
 	}
@@ -217,13 +210,13 @@ func (st *statement) sharedSpools() *exec.Spools {
 // runProgram runs a query in the vectorized executor.
 func (st *statement) runProgram(ctx context.Context, tx *txn.Tx, q *plannedQuery, params []value.Value, now value.Value, into *outlet) ([][]value.Value, error) {
 	from := st.rowSource(tx, params)
-	from.Changes, from.Locks = &st.changes, st.locks
+	from.Locks = &st.locks
 	if q.program.NeedsSpools(false) {
 		from.Spools = st.sharedSpools()
 	}
 	collector := rowsource.Collector{Runner: st.session.engine.runner, Each: into.each, Changes: q.Hidden > 0}
 	switch {
-	case st.verify || q.Hidden > 0: // the rows stay in memory, to be compared or locked
+	case st.verify || q.Hidden > 0: // the rows stay in memory, to be compared or to lose their hidden columns
 	case into.cursor != nil:
 		from.Spool = into.cursor.Rows.Spool
 	case into.changed != nil:

@@ -155,8 +155,8 @@ func TestLockingSubqueries(t *testing.T) {
 			{"update jobs set state = 'x' where id in (select id from jobs where id = 1 for update nowait)", []string{"!55P03"}},
 			{"update jobs set state = 'x' where id in (select id from jobs where id = 99 for update) returning id", []string{}},
 			{"select state from (select * from jobs where id = 1 for update nowait) x", []string{"!55P03"}},
-			{"select (select state from jobs j where j.id = k.id for update) from jobs k where id = 4", []string{"new"}}, // by itself a correlated one only reads
-			{"begin", nil}, {"select (select state from jobs j where j.id = k.id for update) from jobs k", []string{"!0A000"}}, {"rollback", nil},
+			{"select (select state from jobs j where j.id = k.id for update) from jobs k where id = 4", []string{"new"}},
+			{"select (select state from jobs j where j.id = k.id for update nowait) from jobs k", []string{"!55P03"}},
 			{"begin read only", nil}, {"select state from (select * from jobs where id = 5 for update) x", []string{"!25006"}}, {"rollback", nil},
 			{"set default_transaction_read_only = on", nil}, {"select state from (select * from jobs where id = 5 for update) x", []string{"!25006"}}, {"reset default_transaction_read_only", nil},
 			{"begin", nil},

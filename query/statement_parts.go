@@ -14,7 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// Subqueries that lock rows and WITH queries that change rows are statements of their own, whose rows the later parts get as lists of values.
+// WITH queries that change rows are statements of their own, whose rows the later parts get as lists of values.
 // Applications repeat such statements, so the cached plan of the whole keeps the plans of its parts. A short list consists of parameters, and
 // each length has its own plan.
 

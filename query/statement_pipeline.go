@@ -383,33 +383,18 @@ func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, p *compiled, be
 
 	// 2. A statement that runs others needs a transaction block for them, and a command, which orders their writes and its own.
 	bound := p.query.bound
-	if tx != nil && s.block.tx == nil {
-		calls, locks := bound.Procedures || p.actionsFire, len(p.query.Locks) > 0 || bound.Within
-		st.onlyLocks = !calls && st.reads && locks
-		if calls || st.onlyLocks {
-			return nil, errNeedsBlock
-		}
+	needsBlock := bound.Procedures || p.actionsFire || (st.reads && len(bound.Locks) > 0)
+	if needsBlock && tx != nil && s.block.tx == nil {
+		return nil, errNeedsBlock
 	}
 	if st.command == nil && p.runsOthers() {
 		defer st.beginCommand(tx, p.schema, p.tables, began).end()
 	}
 
-	// 3. WITH queries that change rows, and subqueries that lock them, are statements of their own. The rest is planned again with their
+	// 3. WITH queries that change rows are statements of their own. The rest is planned again with their
 	// results, which may choose other partitions.
 	if bound.Changes {
 		return st.runWithCTEChanges(ctx, p)
-	}
-	if bound.Within && tx != nil {
-		defer func(whole request) { st.request = whole }(st.request)
-		if err := st.runLockingSubqueries(ctx, tx, p, began); err != nil {
-			return nil, err
-		}
-		if p, err = st.plan(ctx, tx, began); err != nil {
-			return nil, err
-		}
-		if st.command == nil && p.runsOthers() {
-			defer st.beginCommand(tx, p.schema, p.tables, began).end()
-		}
 	}
 
 	// 4. Give the parameters their values: the arguments, the constants, and facts such as statement_timestamp().
@@ -433,6 +418,9 @@ func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, p *compiled, be
 	c := p.change
 	if c != nil && (s.isReadOnly() || tx.ReadOnly()) {
 		return nil, sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute %s in a read-only transaction", p.command)
+	}
+	if len(bound.Locks) > 0 && s.isReadOnly() {
+		return nil, sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot execute SELECT FOR UPDATE in a read-only transaction")
 	}
 	r = &Result{Command: p.command, Columns: p.columns(p.query.Query)}
 	if p.outputArguments != nil {
@@ -496,11 +484,8 @@ func (st *statement) buildPlan(ctx context.Context, schema *catalog.Schema, lift
 		c.expansions = newExpansions(c, forCache)
 	}
 	c.readsLater = c.runsOthers() && c.mayReadLater()
-	switch {
-	case c.query.bound.Changes: // its parts split off their own locking subqueries
+	if c.query.bound.Changes {
 		c.with, err = st.splitWith(c, lift, cached)
-	case c.query.bound.Within:
-		c.locking, err = st.splitLocking(c, lift, cached)
 	}
 	if err != nil {
 		return nil, err

@@ -18,6 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/state/settings"
+	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -45,12 +46,13 @@ type compiled struct {
 	stream          atomicptr.Pointer[streamPlan] // on first use
 	security        *binder.Security              // nil unless a table has row-level security
 	expansions      *expansions                   // nil unless it needsExpansion
-	locking         *lockingParts                 // nil unless it has subqueries that lock rows
+	lockPlan        *rowsource.LockPlan           // nil unless it changes or locks rows
 	with            *withParts                    // nil unless it has WITH queries that change rows
 	outputArguments []*pgquery.Node               // of a CALL
 	tableless       bool                          // it names no table and no user-defined type, and does not show the schema
 	readsLater      bool                          // it may read after a statement inside it has written: see command.pin
-	rejectsRows     bool                          // see plan.MayRejectRows; false unless it changes or locks rows
+	rejectsRows     bool                          // see plan.MayRejectRows; false unless it is an UPDATE or a DELETE
+	joinsByKey      bool                          // see plan.JoinsOnlyByKey
 	changesRange    bool                          // it changes the rows of plan.ReturnsKeyRange; false on a single node
 	references      bool                          // the changed table has foreign keys, or others refer to it
 	actionsFire     bool                          // the actions of these foreign keys may fire triggers

@@ -54,7 +54,7 @@ func (st *statement) streamPlan(ctx context.Context, p *compiled) (*streamPlan, 
 func (st *statement) maySuspend(tx *txn.Tx) bool {
 	p := st.planned
 	hasParts := len(st.returned) > 0 || (st.command != nil && st.command.hasParts)
-	onlyReads := p.command == "SELECT" && p.query.Hidden == 0 && !hasParts
+	onlyReads := p.command == "SELECT" && len(p.query.Locks) == 0 && !hasParts
 	return tx != nil && onlyReads && !st.verify
 }
 

@@ -71,5 +71,6 @@ const (
 	FormatKeySides         = 7 // DISABLE TRIGGER ALL turns off single foreign keys of a table
 	FormatDefaultRole      = 7 // a role or a database has a default for the setting role; older nodes would keep the stronger role
 	FormatArrayCasts       = 7 // a definition casts an array by more than a plain cast of each element, as to oid[]
+	FormatLockingViews     = 7 // the query of a view has FOR UPDATE or FOR SHARE; older nodes would take no locks
 	FormatOrderedSequences = 7 // the leaseholder of a sequence hands out its numbers; before, each call is a transaction
 )

@@ -49,12 +49,6 @@ func (c *compiler) chunks(p *plan.Chunks, need needs) (operator, layout, error) 
 	}, layout{result, small.kinds}, err
 }
 
-// A lockingSource is a Source that locks the rows which it reads by their keys.
-type lockingSource interface {
-	// WithoutLocks returns the same rows without that.
-	WithoutLocks() Source
-}
-
 // A chunkIter is a run of a plan.Chunks.
 type chunkIter struct {
 	*plan.Chunks
@@ -98,7 +92,7 @@ func (c *chunkIter) next() (*batch.Batch, error) {
 		}
 		*in = *c.r.input
 		in.chunk = &c.chunk
-		if s, ok := in.Source.(lockingSource); ok { // a chunk has rows that are never returned; the statement locks the others itself
+		if s, ok := in.Source.(lockingSource); ok { // a chunk has rows that are never returned; the statement locks the others later
 			in.Source = s.WithoutLocks()
 		}
 		c.result = c.r.beginNested(p, in)

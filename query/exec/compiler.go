@@ -222,6 +222,8 @@ func (c *compiler) operator(r plan.Rel, need needs) (operator, layout, error) {
 		return c.sort(r, nil, need)
 	case *plan.Limit:
 		return c.limit(r, need)
+	case *plan.LockRows:
+		return c.lockRows(r, nil, need)
 	case *plan.Set:
 		return c.setOperation(r, need)
 	case *plan.Recursive:

@@ -34,6 +34,7 @@ type gatherOp struct {
 	program        *Program
 	access         *accessPath // of the scan that drives the fragment, to find the buckets; nil: all buckets
 	tables         []*catalog.Table
+	scans          []compiledScan
 	encodeFragment func() (fragmentCode, error) // encodes the fragment, on first use
 	minFormat      func() uint64                // the least cluster format that can run it
 	paramExprs     []expr
@@ -97,8 +98,11 @@ func (c *compiler) gatherOp(g *plan.Gather, need needs) (*gatherOp, error) {
 			o.program.sizes = inner.sizes
 		}
 	}
-	o.tables = appendTables(g.Input, nil)
+	o.tables, o.scans = appendTables(g.Input, nil), inner.scans
 	o.looksUp = len(o.tables) > 1 && onlyLooksUp(g.Input)
+	if o.looksUp { // lookups have programs of their own
+		o.scans = appendScans(nil, g.Input)
+	}
 	o.divisible = isDivisible(g, o.tables)
 	f := fragment{g.Input, result}
 	o.encodeFragment = sync.OnceValues(func() (fragmentCode, error) {
@@ -211,6 +215,17 @@ func drivingScan(r plan.Rel) (*plan.Scan, *plan.Expr) {
 		return drivingScan(in[0])
 	}
 	return nil, nil
+}
+
+// appendScans appends the scans of a fragment.
+func appendScans(list []compiledScan, r plan.Rel) []compiledScan {
+	if s, ok := r.(*plan.Scan); ok {
+		return append(list, compiledScan{scan: s})
+	}
+	for _, in := range r.Inputs() {
+		list = appendScans(list, in)
+	}
+	return list
 }
 
 // appendTables appends the tables that an operator reads in a fragment, with the entries of the inverted indexes that it searches.

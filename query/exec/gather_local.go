@@ -47,6 +47,10 @@ func (g *gatherIter) readsFewLocalRows(list []span, points int, dense intRange) 
 		return false, nil
 	}
 	if points > 0 || len(g.tables) > 1 {
+		locking, ok := source.(lockingSource)
+		if ok && slices.ContainsFunc(g.scans, func(s compiledScan) bool { return locking.LocksScan(s.scan) }) { // each row would be a request
+			return false, nil
+		}
 		if !source.ReadsDirectly(g.bucketCall(list[0].bucket).Start, g.bucketCall(list[len(list)-1].bucket).End) {
 			return false, nil
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// limit compiles LIMIT and OFFSET. A sort below then only keeps the first rows.
+// limit compiles LIMIT and OFFSET. A sort below then only keeps the first rows, and a LockRows only locks these.
 func (c *compiler) limit(m *plan.Limit, need needs) (operator, layout, error) {
 	bounds, err := c.limitBounds(m)
 	if err != nil {
@@ -15,12 +15,17 @@ func (c *compiler) limit(m *plan.Limit, need needs) (operator, layout, error) {
 	}
 	var in operator
 	var l layout
-	if s, ok := m.Input.(*plan.Sort); ok {
-		at := len(c.rels)
-		c.rels = append(c.rels, s)
-		in, l, err = c.sort(s, bounds, need)
+	at := len(c.rels)
+	switch below := m.Input.(type) {
+	case *plan.Sort:
+		c.rels = append(c.rels, below)
+		in, l, err = c.sort(below, bounds, need)
 		in = withCounts(in, at)
-	} else {
+	case *plan.LockRows:
+		c.rels = append(c.rels, below)
+		in, l, err = c.lockRows(below, bounds, need)
+		in = withCounts(in, at)
+	default:
 		in, l, err = c.rel(m.Input, need)
 	}
 	spare := c.addReusable()

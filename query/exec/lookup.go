@@ -44,7 +44,7 @@ func (c *compiler) lookup(j *plan.Lookup, need needs) (operator, layout, error) 
 	switch {
 	case err != nil:
 		return nil, ofLeft, err
-	case c.singleRows != nil && plan.CallsBelow(j.Left) != 0:
+	case c.singleRows != nil && plan.CallsBelow(j.Left) != 0, plan.LocksOnDemand(j.Left):
 		o.batchRows = 1
 	case j.Keys != nil || !plan.TestsAllPairs(&j.Join):
 	case slices.ContainsFunc(o.probes, func(p probeOp) bool { return p.queries != nil }):

@@ -121,7 +121,8 @@ func emptied[T any](list []T) []T {
 type rowRun struct {
 	run
 	source  RowSource
-	ranges  rangeSource // the same; nil if the plan is bounded
+	ranges  rangeSource   // the same; nil if the plan is bounded
+	locking lockingSource // the same; may be nil
 	built   buildMeter
 	slots   []value.Value // the columns of the current row
 	stack   []value.Value // the arguments of the calls in progress
@@ -164,6 +165,7 @@ func (p *RowPlan) Run(ctx context.Context, in *Input, source RowSource) ([][]val
 	r.ctx, r.poller, r.source, r.ranges = ctx, interrupt.NewPoller(ctx), source, ranges
 	r.ownInput.Params, r.ownInput.Now, r.ownInput.Memory, r.ownInput.Calls = in.Params, in.Now, in.Memory, in.Calls
 	r.ownInput.Variables = in.Variables
+	r.locking, _ = source.(lockingSource)
 	r.pairsLeft, r.bytesLeft = pairsPerRow*shortcut.RowPlan.Limit(maxRowPlanRows), maxRowPlanBytes
 	r.built.mayRepeat = !p.isBounded // it counts the texts of all rows, which a Program frees batch by batch
 	defer p.recycle(r)
@@ -238,7 +240,7 @@ func (p *RowPlan) recycle(r *rowRun) {
 	}
 	r.stack, r.resultCount, r.largeBytes = emptied(r.stack), 0, 0
 	r.ownInput.Params, r.ownInput.Calls, r.ownInput.Variables = nil, nil, nil
-	r.ctx, r.poller, r.source, r.ranges, r.built = nil, interrupt.Poller{}, nil, nil, buildMeter{}
+	r.ctx, r.poller, r.source, r.ranges, r.locking, r.built = nil, interrupt.Poller{}, nil, nil, nil, buildMeter{}
 	if !r.wide {
 		keepRun(&p.idle, r)
 	}

@@ -26,6 +26,8 @@ type rowCompiler struct {
 	params  int // of the statement
 	effects int // calls so far that must not be repeated, or made in another order
 	hasList bool
+	// runOnce are the subqueries of the parameters at the root of the plan. Only they may lock rows: others run again for each row.
+	runOnce []plan.Rel
 }
 
 // A rowScope is what an operator gets from those around it.
@@ -63,6 +65,16 @@ func compileRows(r plan.Rel, result []plan.ID, params int, rows func(plan.Rel) f
 	need := make(needs, len(result))
 	for _, id := range result {
 		need[id] = true
+	}
+	if w, ok := r.(*plan.WithParams); ok {
+		plan.EachExpr(w, func(x *plan.Expr) {
+			x.Walk(func(x *plan.Expr) bool {
+				if x.Sub != nil {
+					c.runOnce = append(c.runOnce, x.Sub)
+				}
+				return true
+			})
+		})
 	}
 	root := c.rel(r, need)
 	slots, ok := c.slotsOf(result)
@@ -163,6 +175,8 @@ func (c *rowCompiler) rel(r plan.Rel, need needs) *rowOp {
 		return c.sort(r, need)
 	case *plan.Limit:
 		return c.limit(r, need)
+	case *plan.LockRows:
+		return c.lockRows(r, need, nil)
 	case *plan.Set:
 		return c.union(r, need)
 	}
@@ -352,10 +366,13 @@ func (c *rowCompiler) limit(l *plan.Limit, need needs) *rowOp {
 			return min(s.skip, maxRowPlanRows) + min(s.limit, maxRowPlanRows), nil
 		})
 	}
+	if locks, ok := l.Input.(*plan.LockRows); ok {
+		in = c.lockRows(locks, need, func(r *rowRun) int64 { return wantedRows(r.states[state].skip, r.states[state].limit) })
+	} else if in == nil {
+		in = c.rel(l.Input, need)
+	}
 	if in == nil {
-		if in = c.rel(l.Input, need); in == nil {
-			return nil
-		}
+		return nil
 	}
 	op := &rowOp{isSingle: in.isSingle}
 	op.run = func(r *rowRun) (err error) {

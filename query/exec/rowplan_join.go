@@ -135,7 +135,7 @@ func (r *rowRun) emitSaved(op *rowOp, s *rowState, slots []int) error {
 
 // nestedLoop compiles a join. compileRight compiles its right side.
 func (c *rowCompiler) nestedLoop(j *plan.Join, need needs, compileRight func(plan.Rel, needs) *rowOp) *rowOp {
-	if j.Kind == plan.Full || plan.Volatile(j) {
+	if j.Kind == plan.Full || plan.CallsVolatileFunction(j) {
 		return nil
 	}
 	need = need.with(j.On)

@@ -20,6 +20,7 @@ const (
 // A rowFetch reads the rows of a table, or the entries of an index, into the slots from first on, one for each column of the table.
 type rowFetch struct {
 	rowOp
+	scan     *plan.Scan
 	table    *catalog.Table
 	first    int
 	needed   []int // columns
@@ -170,7 +171,7 @@ func (c *rowCompiler) inKeyOrder(p *plan.Sort, need needs, demand func(r *rowRun
 // read compiles the read of the rows in some ranges of the primary key, or at some keys of a unique index.
 func (c *rowCompiler) read(s *plan.Scan, ranges *plan.KeyRanges, index *catalog.Index, need needs) *rowFetch {
 	t, columns := s.Table, s.Table.Key
-	f := &rowFetch{table: t, index: index, first: c.addSlots(len(t.Columns)), carried: s.Carried}
+	f := &rowFetch{scan: s, table: t, index: index, first: c.addSlots(len(t.Columns)), carried: s.Carried}
 	f.unlocked = c.chunk != nil || (c.keyed == s && c.replacesScan)
 	if index != nil {
 		columns = index.Columns
@@ -263,6 +264,9 @@ func (f *rowFetch) get(r *rowRun, key string, used Projection) (_ string, found 
 	case f.unlocked:
 		data, found, err = r.ranges.GetUnlocked(r.ctx, key)
 	default:
+		if r.locking != nil {
+			r.locking.ReadFor(f.scan)
+		}
 		data, found, err = r.source.Row(r.ctx, key, used)
 	}
 	if err != nil {

@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"slices"
+
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -8,7 +10,7 @@ import (
 
 // subquery compiles EXISTS, ANY, ALL or a scalar subquery. It runs for each row, unless it has one result for the statement.
 func (c *rowCompiler) subquery(x *plan.Expr) rowExpr {
-	if c.lazy || plan.Volatile(x.Sub) {
+	if c.lazy || plan.CallsVolatileFunction(x.Sub) || (plan.Volatile(x.Sub) && !slices.Contains(c.runOnce, x.Sub)) {
 		return nil
 	}
 	need, effects := needs{}, c.effects

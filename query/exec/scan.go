@@ -38,7 +38,7 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 			columns = append(columns, i)
 		}
 	}
-	t, d, carried := s.Table, s.Table.Decoder(columns), s.Carried
+	scan, t, d, carried := s, s.Table, s.Table.Decoder(columns), s.Carried
 	a, err := c.accessPath(s, cond)
 	if err != nil {
 		return nil, l, err
@@ -78,7 +78,7 @@ func (c *compiler) scan(s *plan.Scan, cond *plan.Expr, need needs) (operator, la
 		s := reuse[scanIter](r, spare)
 		if s.nextFunc == nil {
 			s.nextFunc, s.visit, s.skip, s.search = s.next, s.addRow, s.skipGroup, a.search
-			s.carried, s.carriesAll = carried, carriesAll
+			s.scan, s.carried, s.carriesAll = scan, carried, carriesAll
 			s.table, s.columns, s.decoder, s.skips, s.out.Columns, s.cutoff, s.greatestFirst, s.order = t, columns, d, skips, newVectors(&l), first, back, order
 		}
 		s.r, s.access, s.onlySpan, s.rows, s.columnCursor, s.size, s.known, s.backward, s.out.Rows, s.text = r, a, span{}, nil, nil, firstBatchRows, false, nil, 0, ""
@@ -99,6 +99,7 @@ const batchBytes = 1 << 20
 // A scanIter is a run of a Scan.
 type scanIter struct {
 	r       *run
+	scan    *plan.Scan
 	table   *catalog.Table
 	columns []int
 	carried []int // see plan.Scan
@@ -204,6 +205,9 @@ func (s *scanIter) next() (*batch.Batch, error) {
 // readRows reads the key-value pairs of one batch into s.bytes. It stops before a span that is available as columns, and sets
 // s.columnCursor for it.
 func (s *scanIter) readRows() error {
+	if source, ok := s.r.input.Source.(lockingSource); ok {
+		source.ReadFor(s.scan)
+	}
 	for len(s.ends) < 2*s.size && s.stored < s.maxBytes {
 		if s.rows == nil && len(s.ends) > 0 && s.stopsEarly() { // the sort must see these rows before the scan goes on
 			break

@@ -105,6 +105,8 @@ func (e *evaluator) rows(r plan.Rel) ([][]value.Value, error) {
 		return e.sort(r)
 	case *plan.Limit:
 		return e.limit(r)
+	case *plan.LockRows: // it has no transaction, and so finds all rows free
+		return e.rows(r.Input)
 	case *plan.Set:
 		return e.setOperation(r)
 	case *plan.Recursive:

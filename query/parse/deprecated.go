@@ -14,13 +14,6 @@ func Lift(n *pgquery.Node, first int) []LiftedConstant { return Parameterize(n, 
 // Deprecated: Use LiftedConstant.
 type Lifted = LiftedConstant
 
-// Locking is EachLockingSubquery.
-//
-// Deprecated: Use EachLockingSubquery.
-func Locking(n *pgquery.Node, fn func(*pgquery.SelectStmt) error) error {
-	return EachLockingSubquery(n, fn)
-}
-
 // CutDivision is CutShardClause.
 //
 // Deprecated: Use CutShardClause.

@@ -583,13 +583,6 @@ func BindSequenceOptions(schema *catalog.Schema, sql string, q *catalog.Sequence
 	return binder.BindSequenceOptions(schema, sql, q, options)
 }
 
-// BindSubquery calls [binder.BindSubquery].
-//
-// Deprecated: Applications have no replacement.
-func BindSubquery(schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned ...SubqueryResult) (*Query, error) {
-	return binder.BindSubquery(context.Background(), schema, sql, s, params, returned...)
-}
-
 // BindTrigger calls [binder.BindTrigger].
 //
 // Deprecated: Run the statement with Session.Run of package query.
@@ -914,13 +907,6 @@ func Choices(r Rel, k *OptimizerInput) []ParameterPredicate { return ParameterPr
 //
 // Deprecated: Applications have no replacement.
 func Stand(n int) *pgquery.SelectStmt { return ResultPlaceholder(n) }
-
-// BindWithin is BindSubquery.
-//
-// Deprecated: Applications have no replacement.
-func BindWithin(schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned ...SubqueryResult) (*Query, error) {
-	return BindSubquery(schema, sql, s, params, returned...)
-}
 
 // Types is BindParameterTypes.
 //

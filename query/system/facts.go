@@ -31,8 +31,7 @@ const (
 	Settings
 	Statements
 	Cursors
-	// Spare is how many additional rows a LIMIT with SKIP LOCKED reads, to replace the locked rows.
-	Spare
+	_ // keeps the numbers of the later facts
 	// Databases are the rows of pg_database.
 	Databases
 	// CopyProgress and IndexProgress are the rows of the relations that report the progress of statements.
@@ -93,7 +92,7 @@ func (f Fact) Type() value.Type {
 // factTypes has the facts whose type is not text.
 var factTypes = map[Fact]value.Type{
 	User: name, SessionUser: name, DatabaseName: name, CurrentSchema: name, CurrentSchemas: names, Backend: {Kind: value.Int4},
-	ServerPort: {Kind: value.Int4}, ClientPort: {Kind: value.Int4}, ServerAddress: {Kind: value.Inet}, ClientAddress: {Kind: value.Inet}, Spare: long,
+	ServerPort: {Kind: value.Int4}, ClientPort: {Kind: value.Int4}, ServerAddress: {Kind: value.Inet}, ClientAddress: {Kind: value.Inet},
 	StatementTime: {Kind: value.TimestampTZ}, NodeStart: {Kind: value.TimestampTZ},
 }
 
@@ -127,8 +126,6 @@ func FactsWithoutSession(list []Fact) []value.Value {
 		case NodeStart, ServerAddress, ClientAddress, ServerPort, ClientPort: // null
 		case StatementTime:
 			values[i], _ = function.MomentOf(time.Now()) // never fails
-		case Spare:
-			values[i] = value.NewInt(value.Int8, 0)
 		default:
 			values[i] = function.Table((&View{Roles: catalog.NewRoles(), Role: catalog.FirstRole}).Rows(f))
 		}

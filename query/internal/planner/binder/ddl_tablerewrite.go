@@ -36,7 +36,7 @@ func (a *Alteration) BindRows(schema *catalog.Schema, sql string) (*plan.Query, 
 // newTableRewrite returns a rewrite that scans t and changes no column yet.
 func (b *ddlBinder) newTableRewrite(t *catalog.Table) (*tableRewrite, error) {
 	inner := b.exprBinder()
-	rel, sources, err := inner.fromTable(&scope{}, &pgquery.RangeVar{Schemaname: t.SchemaName(), Relname: t.Name}, readViews)
+	rel, sources, err := inner.fromTable(&scope{}, &pgquery.RangeVar{Schemaname: t.SchemaName(), Relname: t.Name}, nil)
 	if err != nil {
 		return nil, err
 	}

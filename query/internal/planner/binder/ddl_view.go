@@ -29,7 +29,7 @@ func BindCreateViewContext(ctx context.Context, schema *catalog.Schema, sql stri
 	if err != nil {
 		return nil, err
 	}
-	query, columns, temporary, err := bindViewQuery(ctx, schema, sql, s.Query, s.Aliases, false)
+	query, columns, temporary, err := bindViewQuery(ctx, schema, sql, s.Query, s.Aliases, true)
 	if err != nil {
 		return nil, err
 	}
@@ -160,8 +160,8 @@ func bindViewQuery(ctx context.Context, schema *catalog.Schema, sql string, n *p
 		err = sqlstate.New(sqlstate.FeatureNotSupported, "views must not contain data-modifying statements in WITH")
 	case len(b.params) > 0 && b.facts == nil || b.ownParams > 0:
 		err = sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $1")
-	case !mayLock && (len(b.locks) > 0 || b.subqueriesLock):
-		err = b.unsupported(n, "a view that locks rows")
+	case !mayLock && len(b.locks) > 0:
+		err = b.unsupported(n, "a policy that locks rows")
 	default:
 		columns, err = newDDLBinder(schema, sql).columnsOfQuery(bound.columns, aliases)
 	}

@@ -38,6 +38,9 @@ func LaterPart(schema *catalog.Schema, p catalog.StoredSQL, format uint64) strin
 		if q, err := bindStored(schema, p, nil); err == nil {
 			for _, s := range q.statements {
 				c.statement(s, p.Text)
+				if p.Kind == catalog.ViewPart && len(s.binder.locks) > 0 && !p.Table.IsMaterialized() {
+					c.note(meta.FormatLockingViews, "a locking clause")
+				}
 			}
 			return c.lacks
 		}

@@ -19,7 +19,7 @@ import (
 // BindFormer is BindContext for a query by the former rules, as in the body of such a call.
 func BindFormer(ctx context.Context, schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned ...SubqueryResult) (*plan.Query, error) {
 	b := &binder{resolver: resolver{schema: schema, sql: sql}, ctx: ctx, params: slices.Clone(params), returned: returned, formerTypes: true, formerBody: true}
-	return b.bindQuery(s, false)
+	return b.bindQuery(s)
 }
 
 // changedWords are the words of SQL that can lead to a rule which has changed.

@@ -16,18 +16,18 @@ import (
 )
 
 // from binds an item of a FROM clause. It returns the sources that expressions can then refer to.
-func (b *binder) from(s *scope, n *pgquery.Node, views viewAccess) (plan.Rel, []*source, error) {
+func (b *binder) from(s *scope, n *pgquery.Node, locks *lockingQuery) (plan.Rel, []*source, error) {
 	switch n := n.Node.(type) {
 	case *pgquery.Node_RangeVar:
-		return b.fromTable(s, n.RangeVar, views)
+		return b.fromTable(s, n.RangeVar, locks)
 	case *pgquery.Node_RangeSubselect:
-		return b.fromQuery(s, n.RangeSubselect)
+		return b.fromQuery(s, n.RangeSubselect, locks)
 	case *pgquery.Node_JoinExpr:
-		return b.join(s, n.JoinExpr, views)
+		return b.join(s, n.JoinExpr, locks)
 	case *pgquery.Node_RangeFunction:
 		return b.fromFunction(s, n.RangeFunction)
 	case *pgquery.Node_RangeTableSample:
-		return b.fromSample(s, n.RangeTableSample, views)
+		return b.fromSample(s, n.RangeTableSample, locks)
 	}
 	return nil, nil, b.unsupported(n, "this kind of FROM item")
 }
@@ -36,7 +36,7 @@ func (b *binder) from(s *scope, n *pgquery.Node, views viewAccess) (plan.Rel, []
 // privilege that reading it needs.
 //
 // A CTE hides relations of the same name, unless the name has a schema.
-func (b *binder) fromTable(s *scope, r *pgquery.RangeVar, views viewAccess) (plan.Rel, []*source, error) {
+func (b *binder) fromTable(s *scope, r *pgquery.RangeVar, locks *lockingQuery) (plan.Rel, []*source, error) {
 	if r.Schemaname == "" {
 		for level := s; level != nil; level = level.outer {
 			if c := level.ctes[r.Relname]; c != nil {
@@ -64,18 +64,25 @@ func (b *binder) fromTable(s *scope, r *pgquery.RangeVar, views viewAccess) (pla
 		return nil, nil, err
 	}
 	b.requirePrivilege(t, catalog.MaySelect)
+	locked := locks.item(cmp.Or(r.Alias.GetAliasname(), r.Relname))
+	if locked != nil {
+		b.requirePrivilege(t, catalog.MayUpdate)
+	}
 	bind := b.scan
-	if t.IsView() && views == lockViews {
-		bind = b.fromLockedView
-	} else if t.IsView() {
-		bind = b.fromView
+	if t.IsView() {
+		bind = func(v *catalog.Table, r *pgquery.RangeVar) (plan.Rel, []*source, error) {
+			return b.fromView(v, r, locked)
+		}
 	}
 	rel, sources, err := bind(t, r)
-	if err == nil {
-		b.names.addTable(r, t, sources[0])
-		err = b.admitRows(sources[0], "", true)
+	if err != nil {
+		return nil, nil, err
 	}
-	return rel, sources, err
+	b.names.addTable(r, t, sources[0])
+	if locked != nil && !t.IsView() {
+		return rel, sources, b.lockTable(locked, t, sources[0])
+	}
+	return rel, sources, b.admitRows(sources[0], "", true)
 }
 
 // scan binds a table in FROM, or one that the statement changes.
@@ -98,13 +105,13 @@ func (b *binder) scan(t *catalog.Table, r *pgquery.RangeVar) (plan.Rel, []*sourc
 // fromQuery binds a subquery in FROM.
 //
 // Without LATERAL it cannot see the earlier items of the same FROM clause, but it can see outer queries.
-func (b *binder) fromQuery(s *scope, r *pgquery.RangeSubselect) (plan.Rel, []*source, error) {
+func (b *binder) fromQuery(s *scope, r *pgquery.RangeSubselect, locks *lockingQuery) (plan.Rel, []*source, error) {
 	q := r.Subquery.GetSelectStmt()
 	visible := s
 	if !r.Lateral {
 		visible = &scope{outer: s.outer, ctes: s.ctes}
 	}
-	rel, out, err := b.query(visible, q, queryOptions{})
+	rel, out, err := b.query(visible, q, queryOptions{locks: locks.item(r.Alias.GetAliasname())})
 	if err == nil {
 		err = checkRowSubquery(r.Alias, out)
 	}
@@ -143,13 +150,13 @@ func (b *binder) aliasedSource(out []namedColumn, name string, a *pgquery.Alias,
 }
 
 // join binds a JOIN. Its condition can only refer to the two sides.
-func (b *binder) join(s *scope, j *pgquery.JoinExpr, views viewAccess) (plan.Rel, []*source, error) {
-	left, ls, err := b.from(s, j.Larg, views)
+func (b *binder) join(s *scope, j *pgquery.JoinExpr, locks *lockingQuery) (plan.Rel, []*source, error) {
+	left, ls, err := b.from(s, j.Larg, locks)
 	if err != nil {
 		return nil, nil, err
 	}
 	inner := &scope{outer: s.outer, ctes: s.ctes, sources: slices.Concat(s.sources, ls)}
-	right, rs, err := b.from(inner, j.Rarg, views)
+	right, rs, err := b.from(inner, j.Rarg, locks)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -178,8 +185,13 @@ func (b *binder) join(s *scope, j *pgquery.JoinExpr, views viewAccess) (plan.Rel
 	rel := plan.Rel(join)
 	switch using := j.UsingClause; {
 	case j.IsNatural || len(using) > 0:
-		if rel, all, err = b.joinUsing(s, join, j, ls, rs); err != nil {
+		var merged *plan.Project
+		if merged, all, err = b.joinUsing(s, join, j, ls, rs); err != nil {
 			return nil, nil, err
+		}
+		rel = merged
+		if locks != nil {
+			passOn(merged, locks.keyColumns())
 		}
 		if err := refuseDuplicates(all); err != nil { // with the alias of USING
 			return nil, nil, err
@@ -240,7 +252,7 @@ func refuseDuplicates(list []*source) error {
 //
 // The merged columns come first in SELECT *, followed by the other columns of the left and the right side. The original
 // columns stay reachable by qualified names.
-func (b *binder) joinUsing(s *scope, join *plan.Join, j *pgquery.JoinExpr, ls, rs []*source) (plan.Rel, []*source, error) {
+func (b *binder) joinUsing(s *scope, join *plan.Join, j *pgquery.JoinExpr, ls, rs []*source) (*plan.Project, []*source, error) {
 	names := usingNames(j, ls, rs)
 	b.names.addJoin(j, names)
 	merged := source{name: j.GetJoinUsingAlias().GetAliasname()}

@@ -68,7 +68,7 @@ func (b *binder) inlineQuery(c *userCall, suits func(plan.Rel) bool) *plan.Proje
 // isSelfContained reports whether the body of a function that b has bound needs nothing that only a statement of its own can have.
 func (b *binder) isSelfContained(f *catalog.Function) bool {
 	return len(b.facts) == 0 && len(b.params) == len(f.Args) && b.functions == nil && !b.readsSystemTables && len(b.systemTables) == 0 &&
-		!b.subqueriesLock && !b.hasModifyingCTE && len(b.locks) == 0 && !slices.ContainsFunc(b.tables, (*catalog.Table).IsParent) && !slices.ContainsFunc(b.tables, (*catalog.Table).HasRowSecurity)
+		!b.hasModifyingCTE && len(b.locks) == 0 && !slices.ContainsFunc(b.tables, (*catalog.Table).IsParent) && !slices.ContainsFunc(b.tables, (*catalog.Table).HasRowSecurity)
 }
 
 // inlineAggregate returns the subquery for a call of a function that aggregates rows of a table for each row of the caller. It is nil for

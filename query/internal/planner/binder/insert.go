@@ -328,7 +328,7 @@ func (b *binder) completeChange(c *Change, all []namedColumn) (err error) {
 	}
 	c.Rows.Rel = plan.Define(b.shared, c.Rows.Rel)
 	c.Rows.Params, err = b.parameterTypes()
-	c.Rows.Last, c.Rows.Facts, c.Rows.Tables, c.Rows.Within = b.lastID, b.facts, b.tables, b.subqueriesLock
+	c.Rows.Last, c.Rows.Facts, c.Rows.Tables, c.Rows.Locks = b.lastID, b.facts, b.tables, b.locks
 	c.readsTarget = b.readsTarget
 	c.Rows.SystemTables = b.systemTables
 	plan.SetComparesParams(c.Rows, b.comparesParams)

@@ -51,7 +51,7 @@ func (b *binder) limit(s *scope, rel plan.Rel, out []namedColumn, q *pgquery.Sel
 		rel = b.makeDeterministic(rel, out, len(q.SortClause) > 0)
 	}
 	l.Input = rel
-	if p, ok := rel.(*plan.Project); ok && l.Offset == nil && len(q.LockingClause) == 0 {
+	if p, ok := rel.(*plan.Project); ok && l.Offset == nil && !slices.ContainsFunc(out, func(c namedColumn) bool { return c.hidden }) {
 		if _, sorted := p.Input.(*plan.Sort); sorted && slices.ContainsFunc(p.Columns, func(c plan.Computed) bool { return plan.NeedsSessionNode(c.Expr) }) {
 			l.Input = p.Input // functions with an effect are not called for the rows beyond the limit
 			return &plan.Project{Input: l, Columns: p.Columns}, nil

@@ -8,14 +8,15 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/system"
-	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
-// The plan takes no locks. For FOR UPDATE and FOR SHARE it returns the primary key of each locked table as hidden columns,
-// and the session locks those rows. As in PostgreSQL, a table that several clauses name gets the strongest lock, and
-// NOWAIT takes precedence over SKIP LOCKED.
+// FOR UPDATE and FOR SHARE become a plan.LockRows, to which the query passes the primary key of each locked table as hidden columns. As in
+// PostgreSQL:
+//
+//   - A table that several clauses name gets the strongest lock, and NOWAIT takes precedence over SKIP LOCKED.
+//   - A clause also applies to the subqueries and views in FROM, but not to WITH queries.
+//   - A plain subquery leaves its locks to the query around it, which knows the rows that remain. Others lock their rows themselves.
 
 // rowLockModes are the modes of the locking clauses.
 var rowLockModes = map[pgquery.LockClauseStrength]lock.Mode{
@@ -23,143 +24,146 @@ var rowLockModes = map[pgquery.LockClauseStrength]lock.Mode{
 	pgquery.LockClauseStrength_LCS_FORNOKEYUPDATE: lock.Exclusive, pgquery.LockClauseStrength_LCS_FORUPDATE: lock.KeyExclusive,
 }
 
-// locking binds the locking clauses of a query. It returns the locks, and hidden columns with the primary keys
-// of the rows to lock. exprs has the expression of each hidden column.
-func (b *binder) locking(s *scope, q *pgquery.SelectStmt, outermost bool) (list []plan.Lock, out []namedColumn, exprs []*plan.Expr, err error) {
-	locks := map[*source]*plan.Lock{}
-	var order []*source
+var waitPolicies = map[pgquery.LockWaitPolicy]plan.Wait{
+	pgquery.LockWaitPolicy_LockWaitSkip: plan.SkipLocked, pgquery.LockWaitPolicy_LockWaitError: plan.NoWait,
+}
+
+// A lockingQuery collects the locks of one query while its FROM clause is bound. It is nil for a query to which no clause applies.
+type lockingQuery struct {
+	clauses []*pgquery.LockingClause
+	// outer is the query from which it inherits the first of these; may be nil.
+	outer *lockingQuery
+	// lockable are the names of its tables, views and subqueries so far.
+	lockable []string
+	// locks and keys are those of the plan.LockRows.
+	locks []plan.Lock
+	keys  []*plan.Expr
+}
+
+// with returns l with the clauses of a query added.
+func (l *lockingQuery) with(q *pgquery.SelectStmt) *lockingQuery {
 	for _, n := range q.LockingClause {
-		c := n.GetLockingClause()
-		tables, err := b.lockedSources(s, q, c)
-		if err != nil {
-			return nil, nil, nil, err
+		if l == nil {
+			l = new(lockingQuery)
 		}
-		for _, src := range tables {
-			l := locks[src]
-			if l == nil {
-				l = &plan.Lock{Ordered: len(q.SortClause) > 0}
-				if l.Table, err = b.lockedTable(src); err != nil {
-					return nil, nil, nil, err
-				}
-				locks[src], order = l, append(order, src)
+		l.clauses = append(l.clauses, n.GetLockingClause())
+	}
+	return l
+}
+
+// item returns what the table, view or subquery with a name inherits, nil if no clause applies to it.
+func (l *lockingQuery) item(name string) *lockingQuery {
+	if l == nil {
+		return nil
+	}
+	l.lockable = append(l.lockable, name)
+	inner := &lockingQuery{outer: l}
+	for _, c := range l.clauses {
+		if len(c.LockedRels) == 0 || slices.ContainsFunc(c.LockedRels, func(n *pgquery.Node) bool { return n.GetRangeVar().Relname == name }) {
+			inner.clauses = append(inner.clauses, &pgquery.LockingClause{Strength: c.Strength, WaitPolicy: c.WaitPolicy})
+		}
+	}
+	if inner.clauses == nil {
+		return nil
+	}
+	return inner
+}
+
+// add adds the lock of a table whose primary key some expressions have.
+func (l *lockingQuery) add(lock plan.Lock, key []*plan.Expr) {
+	lock.Key = nil
+	for _, e := range key {
+		lock.Key, l.keys = append(lock.Key, len(l.keys)), append(l.keys, e)
+	}
+	l.locks = append(l.locks, lock)
+}
+
+// keyColumns returns the columns from which the keys are computed.
+func (l *lockingQuery) keyColumns() (columns plan.ColumnSet) {
+	for _, e := range l.keys {
+		e.ReferencedColumns(columns.Add)
+	}
+	return columns
+}
+
+// lockTable adds the locks of the table t in FROM, whose source is src. item has the clauses that apply to it.
+func (b *binder) lockTable(item *lockingQuery, t *catalog.Table, src *source) error {
+	if t.IsMaterialized() {
+		return sqlstate.New(sqlstate.WrongObjectType, "cannot lock rows in materialized view %q", t.Name)
+	}
+	var l plan.Lock
+	for _, c := range item.clauses {
+		l.Mode, l.Wait = l.Mode.Join(rowLockModes[c.Strength]), max(l.Wait, waitPolicies[c.WaitPolicy])
+	}
+	l.Shared = !l.Mode.Conflicts(l.Mode)
+	for _, key := range src.storedKeys(t) {
+		l.Table = key.table
+		item.outer.add(l, key.parts)
+	}
+	return b.admitRows(src, catalog.Update, true)
+}
+
+// bindLockingClause checks the locking clauses of a SELECT, and adds the keys to lock to its result as hidden columns.
+func (b *binder) bindLockingClause(c *selectClauses, s *pgquery.SelectStmt, l *lockingQuery) error {
+	if l == nil {
+		return nil
+	}
+	if err := l.refuse(s, c.groups.grouped, c.series.series != nil, len(c.groups.windows.all) > 0); err != nil {
+		return err
+	}
+	for _, clause := range l.clauses {
+		for _, n := range clause.LockedRels {
+			r := n.GetRangeVar()
+			switch at := b.positionOf(r.Location); {
+			case r.Schemaname != "" || r.Catalogname != "":
+				return sqlstate.New(sqlstate.SyntaxError, "%s must specify unqualified relation names", lockName(clause)).At(at)
+			case slices.Contains(l.lockable, r.Relname):
+			case c.scope.hasSource(r.Relname):
+				return sqlstate.New(sqlstate.FeatureNotSupported, "%s cannot be applied to %q, which is not a table", lockName(clause), r.Relname).At(at)
+			default:
+				return sqlstate.New(sqlstate.UndefinedTable, "relation %q in %s clause not found in FROM clause", r.Relname, lockName(clause)).At(at)
 			}
-			l.Mode = l.Mode.Join(rowLockModes[c.Strength])
-			l.Shared = !l.Mode.Conflicts(l.Mode)
-			l.Wait = max(l.Wait, map[pgquery.LockWaitPolicy]plan.Wait{
-				pgquery.LockWaitPolicy_LockWaitSkip: plan.SkipLocked, pgquery.LockWaitPolicy_LockWaitError: plan.NoWait,
-			}[c.WaitPolicy])
 		}
 	}
-	for _, src := range order {
-		l := locks[src]
-		if outermost && src.view == nil { // lockedTable has recorded the privileges for a view
-			b.requirePrivilege(l.Table, catalog.MayUpdate)
-		}
-		if err := b.admitRows(src, catalog.Update, true); err != nil {
-			return nil, nil, nil, err
-		}
-		for _, key := range src.storedKeys(l.Table) {
-			l.Table, l.Key = key.table, nil
-			for _, e := range key.parts {
-				l.Key = append(l.Key, len(out))
-				out, exprs = append(out, namedColumn{id: b.newID(), typ: e.Type, hidden: true}), append(exprs, e)
-			}
-			list = append(list, *l)
-		}
+	for i, e := range l.keys {
+		key := namedColumn{id: b.newID(), typ: e.Type, hidden: true}
+		c.out, c.exprs, l.keys[i] = append(c.out, key), append(c.exprs, e), plan.ColumnRef(key.id, key.typ)
 	}
-	return list, out, exprs, nil
+	return nil
 }
 
-// A lockedView is a view whose rows a query may lock. through leads to its table; both are nil unless the view is simple.
-type lockedView struct {
-	view, table *catalog.Table
-	through     viewChain
-}
-
-// A viewAccess says how the views in a FROM clause are bound.
-type viewAccess uint8
-
-const (
-	readViews viewAccess = iota
-	lockViews            // the query has a locking clause, which needs the keys of their tables
-)
-
-func viewAccessOf(s *pgquery.SelectStmt) viewAccess {
-	if len(s.LockingClause) > 0 {
-		return lockViews
+// lockRows completes a query that has the keys of l as the last of its columns out. Only the outermost query keeps these in its result.
+func (b *binder) lockRows(rel plan.Rel, out []namedColumn, s *pgquery.SelectStmt, l *lockingQuery, outermost bool) (plan.Rel, []namedColumn) {
+	visible := out[:len(out)-len(l.keys)]
+	limit, isLimited := rel.(*plan.Limit)
+	if isPlain := len(s.LockingClause)+len(s.SortClause) == 0 && !isLimited && s.WithClause == nil; isPlain {
+		for _, lock := range l.locks {
+			l.outer.add(lock, l.keys[lock.Key[0]:][:len(lock.Key)])
+		}
+		return rel, visible
 	}
-	return readViews
-}
-
-// fromLockedView is fromView for a query with a locking clause. The source of a simple view begins with the columns of its table.
-func (b *binder) fromLockedView(v *catalog.Table, r *pgquery.RangeVar) (rel plan.Rel, sources []*source, err error) {
-	defer func(changed viewChain) { b.through = changed }(b.through)
-	b.through = nil
-	locked := &lockedView{view: v}
-	if t, readOnly := b.changedTable(r, catalog.Select); readOnly == nil {
-		locked.table, locked.through = t, b.through
-		rel, sources, err = b.scanThroughViews(t, r)
+	op := &plan.LockRows{Input: rel, Locks: l.locks, Keys: l.keys}
+	for i := range op.Locks {
+		op.Locks[i].Ordered = len(s.SortClause) > 0
+		lock := op.Locks[i]
+		if !outermost {
+			lock.Key = nil
+		}
+		b.locks = append(b.locks, lock)
+	}
+	if isLimited {
+		op.Input, limit.Input = limit.Input, op
 	} else {
-		rel, sources, err = b.fromView(v, r)
+		rel = op
 	}
-	if err == nil {
-		sources[0].view = locked
+	if outermost {
+		return rel, out
 	}
-	return rel, sources, err
-}
-
-// lockedTable returns the table whose rows are locked for a source. For a view it records the privileges that this needs.
-func (b *binder) lockedTable(src *source) (*catalog.Table, error) {
-	switch v := src.view; {
-	case v == nil && src.table.IsMaterialized():
-		return nil, sqlstate.New(sqlstate.WrongObjectType, "cannot lock rows in materialized view %q", src.table.Name)
-	case v == nil:
-		return src.table, nil
-	case v.table == nil:
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "locking rows of view %q, which is not automatically updatable, is not supported", v.view.Name).
-			With("", "Use OF to name the tables to lock.")
+	result := &plan.Project{Input: rel}
+	for _, c := range visible {
+		result.Columns = append(result.Columns, plan.Computed{ID: c.id, Expr: plan.ColumnRef(c.id, plan.ColumnType(rel, c.id))})
 	}
-	defer func(changed viewChain) { b.through = changed }(b.through)
-	b.through = src.view.through
-	b.requireOnTarget(src.view.table, catalog.MayUpdate)
-	return src.view.table, nil
-}
-
-// lockedSources returns the tables and views that a locking clause names, or all tables of the query.
-func (b *binder) lockedSources(s *scope, q *pgquery.SelectStmt, c *pgquery.LockingClause) (list []*source, err error) {
-	clause := lockName(c)
-	if len(c.LockedRels) == 0 {
-		for _, n := range q.FromClause {
-			if hasSubquery(n) {
-				return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s of a query in FROM is not supported", clause).With("", "Use OF to name the tables to lock.")
-			}
-		}
-		return slices.DeleteFunc(slices.Clone(s.sources), func(src *source) bool { return src.table == nil && src.view == nil }), nil
-	}
-	for _, n := range c.LockedRels {
-		r := n.GetRangeVar()
-		at := b.positionOf(r.Location)
-		if r.Schemaname != "" || r.Catalogname != "" {
-			return nil, sqlstate.New(sqlstate.SyntaxError, "%s must specify unqualified relation names", clause).At(at)
-		}
-		i := slices.IndexFunc(s.sources, func(src *source) bool { return src.name == r.Relname })
-		switch {
-		case i < 0:
-			return nil, sqlstate.New(sqlstate.UndefinedTable, "relation %q in %s clause not found in FROM clause", r.Relname, clause).At(at)
-		case s.sources[i].table == nil && s.sources[i].view == nil:
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s cannot be applied to %q, which is not a table", clause, r.Relname).At(at)
-		}
-		list = append(list, s.sources[i])
-	}
-	return list, nil
-}
-
-// hasSubquery reports whether an item of FROM contains a subquery or a join with an alias.
-func hasSubquery(n *pgquery.Node) bool {
-	if j := n.GetJoinExpr(); j != nil {
-		return j.Alias != nil || hasSubquery(j.Larg) || hasSubquery(j.Rarg)
-	}
-	return n.GetRangeSubselect() != nil
+	return result, visible
 }
 
 // lockName returns the keywords of a locking clause, such as FOR UPDATE.
@@ -170,16 +174,15 @@ func lockName(c *pgquery.LockingClause) string {
 	}[c.Strength]
 }
 
-// refuseLocking returns an error if the query has a locking clause, but its result rows do not correspond to
-// rows of a table.
-func refuseLocking(q *pgquery.SelectStmt, grouped, series, windows bool) error {
+// refuse returns an error if a locking clause applies to a query whose result rows do not correspond to rows of a table.
+func (l *lockingQuery) refuse(q *pgquery.SelectStmt, grouped, series, windows bool) error {
 	var what string
 	switch {
-	case len(q.LockingClause) == 0:
+	case l == nil:
 		return nil
 	case q.Op != pgquery.SetOperation_SETOP_NONE:
 		what = "is not allowed with UNION/INTERSECT/EXCEPT"
-	case len(q.ValuesLists) > 0:
+	case len(q.ValuesLists) > 0 && len(q.LockingClause) > 0:
 		what = "cannot be applied to VALUES"
 	case len(q.DistinctClause) > 0:
 		what = "is not allowed with DISTINCT clause"
@@ -196,35 +199,5 @@ func refuseLocking(q *pgquery.SelectStmt, grouped, series, windows bool) error {
 	default:
 		return nil
 	}
-	return sqlstate.New(sqlstate.FeatureNotSupported, "%s %s", lockName(q.LockingClause[0].GetLockingClause()), what)
-}
-
-// deferLimit raises a limit, so that spare rows can replace those that SKIP LOCKED leaves out. It adds the
-// original count and offset as hidden columns, because the session applies them after it has locked the rows. A
-// null count means no limit.
-func (b *binder) deferLimit(l *plan.Limit, out []namedColumn) (plan.Rel, []namedColumn) {
-	long := value.Type{Kind: value.Int8}
-	number := func(e *plan.Expr, fallback value.Value) *plan.Expr {
-		if e == nil {
-			return &plan.Expr{Op: plan.Constant, Type: long, Value: fallback}
-		}
-		return &plan.Expr{Op: plan.Coalesce, Type: long, Args: []*plan.Expr{e, {Op: plan.Constant, Type: long, Value: fallback}}}
-	}
-	count, offset := number(l.Count, value.Value{}), number(l.Offset, value.NewInt(value.Int8, 0))
-	sum := func(x, y *plan.Expr) *plan.Expr {
-		return &plan.Expr{Op: plan.Calculate, Type: long, N: int(value.Add), Args: []*plan.Expr{plan.ClampCount(x), plan.ClampCount(y)}}
-	}
-	raised := &plan.Limit{Input: l.Input}
-	if l.Count != nil {
-		raised.Count = sum(sum(l.Count, offset), b.sessionValue(system.Spare, 0))
-	}
-	p := &plan.Project{Input: raised, Columns: make([]plan.Computed, 0, len(out)+2)}
-	for _, c := range out {
-		p.Columns = append(p.Columns, plan.Computed{ID: c.id, Expr: plan.ColumnRef(c.id, c.typ)})
-	}
-	for _, e := range []*plan.Expr{count, offset} {
-		c := namedColumn{id: b.newID(), typ: long, hidden: true}
-		p.Columns, out = append(p.Columns, plan.Computed{ID: c.id, Expr: e}), append(out, c)
-	}
-	return p, out
+	return sqlstate.New(sqlstate.FeatureNotSupported, "%s %s", lockName(l.clauses[0]), what)
 }

@@ -118,7 +118,7 @@ func (b *binder) bindMergedRows(s *pgquery.MergeStmt) (*changedRows, error) {
 			return nil, err
 		}
 	}
-	from, sources, err := b.from(in, s.SourceRelation, readViews)
+	from, sources, err := b.from(in, s.SourceRelation, nil)
 	if err != nil {
 		return nil, err
 	}

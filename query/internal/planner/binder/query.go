@@ -26,12 +26,13 @@ func newQuery(q plan.Query) *plan.Query { return plan.NewQuery(q, BindIndexExpre
 // Bind binds a SELECT or VALUES statement. params are the parameter types that are known; the context determines
 // the others. returned are the results of subqueries that ran before, which ResultPlaceholder represents in the syntax tree.
 func Bind(schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned ...SubqueryResult) (*plan.Query, error) {
-	return bind(context.Background(), schema, sql, s, params, returned, false)
+	return BindContext(context.Background(), schema, sql, s, params, returned...)
 }
 
 // BindContext is like Bind. It stops when ctx ends, and returns its error.
 func BindContext(ctx context.Context, schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned ...SubqueryResult) (*plan.Query, error) {
-	return bind(ctx, schema, sql, s, params, returned, false)
+	b := &binder{resolver: resolver{schema: schema, sql: sql}, ctx: ctx, params: slices.Clone(params), returned: returned}
+	return b.bindQuery(s)
 }
 
 // BindChange is BindInsert, BindUpdate, BindDelete or BindMerge, by the type of n. It stops when ctx ends, and returns its error.
@@ -55,17 +56,10 @@ func (b *binder) bindChange(n *pgquery.Node) (*Change, error) {
 	return nil, b.unsupported(n, "this kind of change")
 }
 
-// bind binds a SELECT. isSubquery is true if it is a part of another statement, which determines the types of
-// unknown literals.
-func bind(ctx context.Context, schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned []SubqueryResult, isSubquery bool) (*plan.Query, error) {
-	b := &binder{resolver: resolver{schema: schema, sql: sql}, ctx: ctx, params: slices.Clone(params), returned: returned}
-	return b.bindQuery(s, isSubquery)
-}
-
-// bindQuery is bind for a new binder.
-func (b *binder) bindQuery(s *pgquery.SelectStmt, isSubquery bool) (_ *plan.Query, err error) {
+// bindQuery is BindContext for a new binder.
+func (b *binder) bindQuery(s *pgquery.SelectStmt) (_ *plan.Query, err error) {
 	defer interrupt.Catch(&err)
-	rel, out, err := b.query(nil, s, queryOptions{outermost: true, keepUnknown: isSubquery})
+	rel, out, err := b.query(nil, s, queryOptions{outermost: true})
 	if err != nil {
 		return nil, err
 	}
@@ -77,17 +71,15 @@ func (b *binder) bindQuery(s *pgquery.SelectStmt, isSubquery bool) (_ *plan.Quer
 			q.Columns = append(q.Columns, plan.Output{ID: c.id, Type: c.typ})
 			continue
 		}
-		if c.typ.Kind == value.Null && !isSubquery { // no context has determined its type
+		if c.typ.Kind == value.Null { // no context has determined its type
 			out[i].typ.Kind = value.Text
 		}
 		q.Columns = append(q.Columns, plan.Output{Name: c.name, ID: c.id, Type: out[i].typ, From: c.from})
 	}
-	if !isSubquery {
-		b.withOutputForms(q)
-	}
+	b.withOutputForms(q)
 	q.Params, err = b.parameterTypes()
 	plan.SetComparesParams(q, b.comparesParams)
-	q.Within, q.Changes = b.subqueriesLock, b.hasModifyingCTE
+	q.Changes = b.hasModifyingCTE
 	q.Last, q.Facts, q.Tables, q.Tells = b.lastID, b.facts, b.tables, b.readsSystemTables || b.functions != nil || b.namesType && len(b.tables) == 0
 	q.Needs, q.Procedures, q.SystemTables = b.requiredPrivileges(), b.procedures, b.systemTables
 	return q, err
@@ -143,12 +135,11 @@ type binder struct {
 	setOperand *pgquery.SelectStmt
 	// deferredParams has the untyped parameters that such sides select, by the columns that lack their values.
 	deferredParams map[plan.ID]*plan.Expr
-	// locks are the row locks of the outermost query.
+	// locks become plan.Query.Locks.
 	locks           []plan.Lock
 	inserts         bool // the statement is an INSERT
 	readsTarget     bool // it reads a column of the rows that it changes
 	upserts         bool // it has ON CONFLICT
-	subqueriesLock  bool // subqueries lock rows
 	hasModifyingCTE bool // queries of WITH change rows
 	// collation is that of the operands, as far as they are bound, of the expression that is being bound.
 	collation value.Collation
@@ -246,10 +237,12 @@ func (b *binder) leave() { b.depth-- }
 
 // queryOptions say how a query is used. They do not apply to its subqueries. The zero value is for an ordinary subquery.
 type queryOptions struct {
-	// outermost is true if the query is the statement itself. Only then does it return the keys to lock, and can its WITH clause change rows.
+	// outermost is true if the query is the statement itself. Only then does it return the keys of its locked rows, and can its WITH clause change rows.
 	outermost bool
 	// keepUnknown is true if literals in the result keep the type unknown, because the enclosing statement determines it.
 	keepUnknown bool
+	// locks has the locking clauses that it inherits as an item of FROM; may be nil.
+	locks *lockingQuery
 }
 
 // query binds a query of any form with its WITH clause, ORDER BY and LIMIT: a SELECT, a set operation, VALUES, or the
@@ -274,6 +267,7 @@ func (b *binder) query(outer *scope, s *pgquery.SelectStmt, opts queryOptions) (
 			return nil, nil, err
 		}
 	}
+	opts.locks = opts.locks.with(s)
 	var rel plan.Rel
 	var out []namedColumn
 	var err error
@@ -296,13 +290,16 @@ func (b *binder) query(outer *scope, s *pgquery.SelectStmt, opts queryOptions) (
 		return nil, nil, err
 	}
 	if s.Op != pgquery.SetOperation_SETOP_NONE || len(s.ValuesLists) > 0 {
+		if err := opts.locks.refuse(s, false, false, false); err != nil {
+			return nil, nil, err
+		}
 		if rel, err = b.sortResult(outer, rel, out, s); err != nil {
 			return nil, nil, err
 		}
 	}
 	rel, err = b.limit(withScope, rel, out, s)
-	if l, limited := rel.(*plan.Limit); limited && opts.outermost && plan.HasSkipLocked(b.locks) {
-		rel, out = b.deferLimit(l, out)
+	if err == nil && opts.locks != nil && len(opts.locks.locks) > 0 {
+		rel, out = b.lockRows(rel, out, s, opts.locks, opts.outermost)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -310,11 +307,8 @@ func (b *binder) query(outer *scope, s *pgquery.SelectStmt, opts queryOptions) (
 	return plan.Define(withScope.shared, rel), out, nil
 }
 
-// sortResult binds the ORDER BY of a set operation or of VALUES, which only sees the columns out of the result. Neither can lock rows.
+// sortResult binds the ORDER BY of a set operation or of VALUES, which only sees the columns out of the result.
 func (b *binder) sortResult(outer *scope, rel plan.Rel, out []namedColumn, s *pgquery.SelectStmt) (plan.Rel, error) {
-	if err := refuseLocking(s, false, false, false); err != nil {
-		return nil, err
-	}
 	sorted := &scope{outer: outer, sources: []*source{{columns: out}}, place: "ORDER BY"}
 	keys, err := b.orderBy(sorted, s.SortClause, out, nil)
 	if err != nil {

@@ -42,8 +42,7 @@ type source struct {
 	namespace  string // of a table without an alias, empty for other sources
 	columns    []namedColumn
 	table      *catalog.Table      // nil for other sources
-	family     *inheritance.Family // of that table, or of the table below view; may be nil
-	view       *lockedView         // a view in a query with a locking clause; nil for other sources
+	family     *inheritance.Family // of that table, or of the table below a view; may be nil
 	single     bool                // a function with one column, to which the source's name also refers
 	definition *catalog.Table      // of a view, nil for other sources
 	returns    *value.Type         // of a function that returns records, nil for other sources

@@ -36,9 +36,6 @@ func (r *report) query(q *plan.Query) {
 	for _, l := range q.Locks {
 		r.addf("lock %s %s", l.Table.Name, fields(l, "Table"))
 	}
-	if q.Within {
-		r.addf("a subquery locks rows")
-	}
 	if q.Changes {
 		r.addf("WITH changes rows")
 	}

@@ -28,7 +28,7 @@ type selectClauses struct {
 	distinctOn int
 }
 
-// bindSelect binds a SELECT without set operations. Only the outermost one can lock rows. With keepUnknown, a literal in the
+// bindSelect binds a SELECT without set operations. With keepUnknown, a literal in the
 // result has no type yet, and gets one from the statement around it.
 //
 // The operators are stacked in SQL's logical order: FROM, WHERE, GROUP BY, HAVING, window functions, set-returning
@@ -37,7 +37,7 @@ type selectClauses struct {
 func (b *binder) bindSelect(withScope *scope, s *pgquery.SelectStmt, opts queryOptions) (plan.Rel, []namedColumn, error) {
 	c := selectClauses{scope: &scope{outer: withScope.outer, ctes: withScope.ctes}, groups: &groups{binder: b}, series: &seriesCollector{}}
 	isSetOperand := s == b.setOperand
-	if err := b.bindFromAndTargets(&c, s); err != nil {
+	if err := b.bindFromAndTargets(&c, s, opts.locks); err != nil {
 		return nil, nil, err
 	}
 	if err := b.bindWhere(&c, s.WhereClause); err != nil {
@@ -65,7 +65,7 @@ func (b *binder) bindSelect(withScope *scope, s *pgquery.SelectStmt, opts queryO
 		c.rel = c.groups.windows.addWindows(b, c.rel)
 	}
 	c.rel = b.addProjectSets(c.rel, c.series.series)
-	if err := b.bindLockingClause(&c, s, opts.outermost); err != nil {
+	if err := b.bindLockingClause(&c, s, opts.locks); err != nil {
 		return nil, nil, err
 	}
 	if isSetOperand {
@@ -96,8 +96,8 @@ func (b *binder) deferParams(c *selectClauses) {
 }
 
 // bindFromAndTargets binds FROM, WINDOW and the SELECT list, which collects aggregates, window functions and set-returning functions.
-func (b *binder) bindFromAndTargets(c *selectClauses, s *pgquery.SelectStmt) (err error) {
-	if c.rel, err = b.fromAll(c.scope, s.FromClause, viewAccessOf(s)); err != nil {
+func (b *binder) bindFromAndTargets(c *selectClauses, s *pgquery.SelectStmt, locks *lockingQuery) (err error) {
+	if c.rel, err = b.fromAll(c.scope, s.FromClause, locks); err != nil {
 		return err
 	}
 	c.scope.groups = c.groups
@@ -190,33 +190,15 @@ func (c *selectClauses) addAggregate() (err error) {
 	return nil
 }
 
-// bindLockingClause binds FOR UPDATE and FOR SHARE. The outermost query returns the keys to lock as hidden columns; a subquery is
-// marked to run before its statement.
-func (b *binder) bindLockingClause(c *selectClauses, s *pgquery.SelectStmt, outermost bool) error {
-	if err := refuseLocking(s, c.groups.grouped, c.series.series != nil, len(c.groups.windows.all) > 0); err != nil || len(s.LockingClause) == 0 {
-		return err
-	}
-	locks, out, exprs, err := b.locking(c.scope, s, outermost)
-	if err != nil {
-		return err
-	}
-	if outermost {
-		b.locks, c.out, c.exprs = locks, append(c.out, out...), append(c.exprs, exprs...)
-	} else {
-		b.subqueriesLock = true
-	}
-	return nil
-}
-
 // fromAll binds a FROM clause as the cross join of its items, and adds their sources to s. Without one the result has one
 // row without columns.
-func (b *binder) fromAll(s *scope, list []*pgquery.Node, views viewAccess) (plan.Rel, error) {
+func (b *binder) fromAll(s *scope, list []*pgquery.Node, locks *lockingQuery) (plan.Rel, error) {
 	if len(list) == 0 {
 		return &plan.Values{Rows: [][]*plan.Expr{{}}}, nil
 	}
 	var rel plan.Rel
 	for _, n := range list {
-		next, sources, err := b.from(s, n, views)
+		next, sources, err := b.from(s, n, locks)
 		if err != nil {
 			return nil, err
 		}
@@ -584,7 +566,7 @@ func (b *binder) project(rel plan.Rel, out []namedColumn, exprs []*plan.Expr, ke
 // callsInOrder reports whether an expression, or a subquery in it, calls a function that could show the order of its calls. For
 // subqueries, PostgreSQL's order depends on its plan.
 func callsInOrder(e *plan.Expr) bool {
-	return plan.NeedsSessionNode(e) || plan.CallsOf(e)&(plan.CallsWriter|plan.CallsEffect|plan.CallsNextval|plan.CallsReaderPerRow) != 0
+	return plan.NeedsSessionNode(e) || plan.CallsOf(e)&(plan.CallsWriter|plan.CallsEffect|plan.CallsNextval|plan.CallsReaderPerRow|plan.CallsLock) != 0
 }
 
 // passOn adds those of the columns that its input has to a projection.

@@ -1,20 +1,18 @@
 package binder
 
 import (
-	"context"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A plan neither writes nor locks rows. So the session runs data-modifying CTEs and locking subqueries first, replaces
+// A plan does not write rows. So the session runs data-modifying CTEs first, replaces
 // each in the syntax tree by a placeholder, and binds the statement again with their rows as constants or parameters.
 
-// A SubqueryResult is the result of a subquery that ran before the statement. See BindSubquery.
+// A SubqueryResult is the result of a subquery that ran before the statement.
 type SubqueryResult struct {
 	Columns []plan.Output
 	Rows    [][]value.Value
@@ -37,12 +35,6 @@ func UseParameters(r *SubqueryResult, first int) bool {
 
 // HasParameters reports whether UseParameters has succeeded.
 func HasParameters(r *SubqueryResult) bool { return r.firstParam > 0 }
-
-// BindSubquery binds a subquery that runs before the statement. Its columns keep the types that the statement
-// needs: a char(n) is not padded, and an untyped literal has the kind Null.
-func BindSubquery(ctx context.Context, schema *catalog.Schema, sql string, s *pgquery.SelectStmt, params []value.Type, returned ...SubqueryResult) (*plan.Query, error) {
-	return bind(ctx, schema, sql, s, params, returned, true)
-}
 
 // ResultPlaceholder returns the syntax tree that represents the n-th result, from 1, that Bind gets. No SQL
 // text parses to it.

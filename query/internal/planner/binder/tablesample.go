@@ -16,9 +16,9 @@ import (
 //
 // With REPEATABLE the number is a function of the seed and the row's primary key, so the sample does not depend on the
 // order in which rows are read.
-func (b *binder) fromSample(s *scope, r *pgquery.RangeTableSample, views viewAccess) (plan.Rel, []*source, error) {
+func (b *binder) fromSample(s *scope, r *pgquery.RangeTableSample, locks *lockingQuery) (plan.Rel, []*source, error) {
 	name, at := r.Relation.GetRangeVar(), b.positionOf(r.Location)
-	rel, sources, err := b.fromTable(s, name, views)
+	rel, sources, err := b.fromTable(s, name, locks)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -189,7 +189,7 @@ func (b *binder) bindChangedRows(e catalog.Event, statement rowChange, from []*p
 	if b.requireOnTarget(t, privileges); b.through != nil {
 		scan = b.scanThroughViews
 	} else if t.IsView() {
-		scan = b.fromView
+		scan = func(v *catalog.Table, r *pgquery.RangeVar) (plan.Rel, []*source, error) { return b.fromView(v, r, nil) }
 	}
 	rel, sources, err := scan(t, r)
 	if err == nil {
@@ -209,7 +209,7 @@ func (b *binder) bindChangedRows(e catalog.Event, statement rowChange, from []*p
 	if len(from) > 0 {
 		in, target := &scope{ctes: s.ctes, sources: slices.Clone(sources)}, rel
 		for _, n := range from {
-			next, more, err := b.from(in, n, readViews)
+			next, more, err := b.from(in, n, nil)
 			if err != nil {
 				return nil, err
 			}

@@ -17,11 +17,11 @@ import (
 // it keeps its meaning.
 
 // fromView binds a view in FROM, as a subquery.
-func (b *binder) fromView(t *catalog.Table, r *pgquery.RangeVar) (plan.Rel, []*source, error) {
+func (b *binder) fromView(t *catalog.Table, r *pgquery.RangeVar, locks *lockingQuery) (plan.Rel, []*source, error) {
 	if slices.Contains(b.views, t) {
 		return nil, nil, errViewRecursion(t)
 	}
-	rel, out, err := b.viewQuery(t)
+	rel, out, err := b.viewQuery(t, queryOptions{locks: locks})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -42,13 +42,13 @@ func errViewRecursion(v *catalog.Table) error {
 }
 
 // viewQuery binds the query of a view.
-func (b *binder) viewQuery(t *catalog.Table) (plan.Rel, []namedColumn, error) {
+func (b *binder) viewQuery(t *catalog.Table, opts queryOptions) (plan.Rel, []namedColumn, error) {
 	q, err := parseQuery(t.View.Query)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer b.enterView(t)()
-	rel, out, err := b.query(nil, q, queryOptions{})
+	rel, out, err := b.query(nil, q, opts)
 	if err == nil && len(out) < len(t.Columns) {
 		err = sqlstate.New(sqlstate.InternalError, "the query of view %q has %d columns, expected %d", t.Name, len(out), len(t.Columns))
 	}

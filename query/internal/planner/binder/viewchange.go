@@ -74,7 +74,7 @@ func whyReadOnly(source *system.ViewSource, e catalog.Event) string {
 	case source == nil, source.Table.IsMaterialized():
 		return "A view is automatically updatable if it selects from a single table or view, without WITH, DISTINCT, GROUP BY, HAVING, LIMIT, OFFSET, " +
 			"TABLESAMPLE, set operations, aggregates, window functions and set-returning functions."
-	case e != catalog.Delete && e != catalog.Select && !slices.ContainsFunc(source.Places, func(position int) bool { return position >= 0 }):
+	case e != catalog.Delete && !slices.ContainsFunc(source.Places, func(position int) bool { return position >= 0 }):
 		return "Views that have no updatable columns are not automatically updatable."
 	}
 	return ""
@@ -89,7 +89,7 @@ func isSimpleQuery(schema *catalog.Schema, text string) bool {
 	}
 	b := &binder{resolver: resolver{schema: schema, sql: text}}
 	c := selectClauses{scope: &scope{}, groups: &groups{binder: b}, series: &seriesCollector{}}
-	return b.bindFromAndTargets(&c, q) == nil && b.bindResultAndOrder(&c, q) == nil && !c.groups.grouped && len(c.groups.windows.all) == 0 && c.series.series == nil
+	return b.bindFromAndTargets(&c, q, nil) == nil && b.bindResultAndOrder(&c, q) == nil && !c.groups.grouped && len(c.groups.windows.all) == 0 && c.series.series == nil
 }
 
 // named returns the relation that the statement names. t is the table that it changes.
@@ -264,7 +264,7 @@ func (b *binder) rowsBelowViews(t *catalog.Table, f *inheritance.Family) (plan.R
 		scan, row := b.scanRows(t, f)
 		return b.guardScan(scan, row, b.guardOf(t, b.through)), row, nil
 	}
-	rel, row, err := b.viewQuery(t)
+	rel, row, err := b.viewQuery(t, queryOptions{})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -108,16 +108,20 @@ func (j JoinOptions) Distribute(q *Query, rows func(Rel) float64) *Query {
 func (j JoinOptions) distribute(ctx context.Context, q *Query, rows func(Rel) float64, k *OptimizerInput) *Query {
 	c := *q
 	d := j.newDistributor(ctx, q, rows, k)
-	var values []*Expr
+	var locked, values []*Expr
+	if w, ok := q.Rel.(*WithParams); ok { // see searchByLockedRows
+		c.Rel, locked = w.Input, MapExprs(w.Values, d.distributeSubqueries)
+		d.params += len(locked)
+	}
 	if q.callsStable {
-		c.Rel, values = d.hoistSearchValues(q.Rel)
+		c.Rel, values = d.hoistSearchValues(c.Rel)
 		d.params += len(values)
 	}
 	c.Rel = d.gatherRows(c.Rel)
 	if rows != nil && !j.Unsifted && !j.Local {
 		c.Rel = (&bloomPlacer{rows: rows}).place(c.Rel)
 	}
-	if values != nil {
+	if values = append(locked, values...); len(values) > 0 {
 		c.Rel = &WithParams{c.Rel, values}
 	}
 	c.Last = d.lastID
@@ -249,6 +253,8 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 		return RebuildProjectSet(r, d.gatherRows(r.Input), d.distributeSubqueries), nil
 	case *Limit:
 		return d.limit(r), nil
+	case *LockRows:
+		return withInput(r, d.gatherRows(r.Input)), nil
 	case *Chunk:
 		return cmp.Or(r.only, Rel(r)), nil
 	case *Lookup: // distributed already, except for a chunk of index entries

@@ -227,6 +227,8 @@ func isSelective(r Rel) bool {
 		return len(r.Rows) <= fewMatches
 	case *WorkingTable, *Probe:
 		return true
+	case *LockRows: // the lock of a row costs more than its lookup
+		return true
 	case *Lookup:
 		return r.Keys != nil && readsEntriesOf(r.Left, r.Scan().Table) && isSelective(r.Left)
 	case *Project, *Aggregate, *Window, *Sort, *Limit, *With:
@@ -266,17 +268,17 @@ func isUniqueLookup(f *Filter) bool {
 	return ok && s.isUniqueOn(determinedColumns(nil, Conjuncts(f.Cond), OutputSet(f)), false)
 }
 
-// singleRowLookup reports whether one side of a join is a row by key that supplies the key of the other, and returns the lookup for
-// that. It beats a scan even of a tiny table, which would conflict with all writers. Otherwise it returns the join's method.
+// singleRowLookup reports whether one side of a join supplies the key of the other, and is a row by key or has locked rows. It returns the
+// lookup for that. It beats a scan even of a tiny table, which would conflict with all writers. Otherwise it returns the join's method.
 func singleRowLookup(r *Join) (_ JoinMethod, ok bool) {
 	suppliesKey := func(outer, other Rel) bool {
-		return isSingleRow(outer) && !isSingleRow(other) && isRowOf(outer, other, r.On)
+		return (isSingleRow(outer) || returnsLockedRows(outer)) && !isSingleRow(other) && isRowOf(outer, other, r.On)
 	}
 	switch {
 	case r.Lateral || r.Kind == Full:
 	case suppliesKey(r.Left, r.Right):
 		return LookupRight, true
-	case r.Kind == Inner && suppliesKey(r.Right, r.Left):
+	case (r.Kind == Inner || (r.Kind == Semi && returnsLockedRows(r.Right))) && suppliesKey(r.Right, r.Left):
 		return LookupLeft, true
 	}
 	return r.method, false

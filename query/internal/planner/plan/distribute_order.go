@@ -44,7 +44,7 @@ const (
 )
 
 // effects are the calls that must not be repeated, and that show for how many rows they are made.
-const effects = CallsWriter | CallsEffect | CallsNextval
+const effects = CallsWriter | CallsEffect | CallsNextval | CallsLock
 
 // scaled returns the goal of an input that has from rows for to rows of its consumer.
 func (g goal) scaled(from, to float64) goal {

@@ -26,6 +26,9 @@ const (
 
 // limit distributes a Limit.
 func (d *distributor) limit(r *Limit) Rel {
+	if l, ok := r.Input.(*LockRows); ok && r.Count != nil && !r.isBarrier() {
+		return rebuild(r, func(Rel) Rel { return d.lockFirstRows(l, r) }, d.distributeSubqueries)
+	}
 	if r.Count == nil || r.isBarrier() || !IsKeyValue(r.Count) || r.Offset != nil && !IsKeyValue(r.Offset) {
 		return d.limitAll(r)
 	}

@@ -31,6 +31,9 @@ func (d *distributor) seekWork(r Rel) (cost, matches float64) {
 		right, ofRight := d.seekWork(r.Right)
 		return left + right, max(ofLeft, ofRight)
 	case *Limit:
+		if l, ok := r.Input.(*LockRows); ok {
+			return d.seekWork(withInput(r, l.Input))
+		}
 		p, g := d.seekPlan(r)
 		if p == nil || slices.ContainsFunc(p.paths, func(w *orderPath) bool { return !slices.ContainsFunc(w.conds, d.hasOuterParam) }) {
 			break

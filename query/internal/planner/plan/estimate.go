@@ -158,7 +158,7 @@ func (e *Estimator) estimate(r Rel) float64 {
 		return e.window(r)
 	case *ProjectSet:
 		return e.Rows(r.Input) * e.projectSetFanout(r)
-	case *Sort, *WithParams, *Pages, *While, *Fallback, *With:
+	case *Sort, *WithParams, *Pages, *While, *Fallback, *With, *LockRows:
 		return e.Rows(r.Inputs()[0])
 	case *Chunks:
 		return e.Rows(r.Input) * e.Rows(r.Small) / r.rows

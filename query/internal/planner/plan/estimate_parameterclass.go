@@ -57,6 +57,11 @@ func ParameterPredicates(r Rel, k *OptimizerInput) (list []ParameterPredicate) {
 	for _, in := range r.Inputs() {
 		list = append(list, ParameterPredicates(in, k)...)
 	}
+	if _, ok := r.(*WithParams); ok { // only a run knows its values
+		list = slices.DeleteFunc(list, func(p ParameterPredicate) bool {
+			return slices.ContainsFunc(p.tests, func(t parameterBound) bool { return t.param > len(k.Params) })
+		})
+	}
 	return list
 }
 

@@ -47,7 +47,7 @@ func (o *optimizer) orderJoins(r Rel) Rel {
 		}
 	}
 	switch r := r.(type) {
-	case *Filter, *Project:
+	case *Filter, *Project, *LockRows:
 		o.consumer = above
 	case *Sort:
 		o.consumer = joinConsumer{sorted: true, limit: above.limit}

@@ -29,7 +29,7 @@ func (j JoinOptions) Plan(ctx context.Context, q *Query, k *OptimizerInput) (opt
 }
 
 func optimize(ctx context.Context, q *Query, k *OptimizerInput) *Query {
-	o := &optimizer{ctx: ctx, lastID: q.Last, params: q.Params, estimator: NewEstimator(k), locksRows: len(q.Locks) > 0, bindIndexes: q.bindIndexes}
+	o := &optimizer{ctx: ctx, lastID: q.Last, params: q.Params, estimator: NewEstimator(k), bindIndexes: q.bindIndexes}
 	o.estimator.ctx = ctx
 	c := *q
 	c.Columns = slices.Clone(q.Columns)
@@ -45,6 +45,9 @@ func optimize(ctx context.Context, q *Query, k *OptimizerInput) *Query {
 		}
 	}
 	simplify()
+	if o.locksRows {
+		c.Rel = o.searchByLockedRows(c.Rel)
+	}
 	c.Rel = o.unnestAndPush(c.Rel, true)
 	if o.sorts {
 		c.Rel = o.keepRequiredSorts(c.Rel, true)
@@ -56,6 +59,9 @@ func optimize(ctx context.Context, q *Query, k *OptimizerInput) *Query {
 	c.Rel = o.pushDown(c.Rel)
 	if o.hasBarrier {
 		c.Rel = o.liftBarriers(c.Rel, forResult).complete().rel
+	}
+	if o.locksRows {
+		c.Rel = o.passDemand(c.Rel, lockDemand{all: true})
 	}
 	c.Rel = o.orderJoins(c.Rel)
 	var need ColumnSet
@@ -85,11 +91,15 @@ type optimizer struct {
 	copied int
 	// subqueryJoins counts the correlated subqueries that it has tried to turn into joins.
 	subqueryJoins int
+	// joinable are the subqueries that lock rows, and may become joins because these run once too.
+	joinable []Rel
+	// drained has the IDs of the shared rows of which a reader takes all.
+	drained ColumnSet
 	// secondPass is true if subqueries have been optimized.
 	secondPass  bool
 	hasBarrier  bool
 	sorts       bool // the plan has a Sort
-	locksRows   bool // the query has FOR UPDATE or the like
+	locksRows   bool // the plan has a LockRows
 	callsStable bool // see Query.callsStable
 }
 

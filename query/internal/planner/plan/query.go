@@ -23,13 +23,10 @@ type Query struct {
 	Facts  []system.Fact
 	// Last is the highest ID in the plan.
 	Last ID
-	// Locks are the row locks of a locking clause. The last Hidden columns of the result are for the session
-	// only. They have the keys of the rows to lock, and with SKIP LOCKED and a limit also the count and the
-	// offset.
+	// Locks are those of all LockRows in the plan. If the outermost query has one, the last Hidden columns of the result are its Keys,
+	// for WHERE CURRENT OF. The locks of other queries have no Key here.
 	Locks  []Lock
 	Hidden int
-	// Within is true if subqueries of the statement lock rows. The plan does not contain these locks.
-	Within bool
 	// Changes is true if WITH has data-modifying queries. The plan does not contain their rows: see ChangingWithQuery.
 	Changes bool
 	// Procedures is true if the statement calls user-defined functions or triggers. It must run in a transaction block.
@@ -108,10 +105,10 @@ type Output struct {
 	From system.Place
 }
 
-// A Lock is the row lock that FOR UPDATE, FOR SHARE and so on take on a table's rows in the result.
+// A Lock is the row lock that FOR UPDATE, FOR SHARE and so on take on the rows of a table.
 type Lock struct {
 	Table *catalog.Table
-	// Key has the positions of the table's primary key among the query's hidden columns.
+	// Key has the positions of the table's primary key in LockRows.Keys. A null there means no row, as after an outer join.
 	Key []int
 	// Mode is lock.KeyShared, Shared, Exclusive or KeyExclusive, for FOR KEY SHARE, SHARE, NO KEY UPDATE and UPDATE.
 	Mode lock.Mode

@@ -77,7 +77,7 @@ func (r *Scan) visitAccess(conds []*Expr, visit func(t *catalog.Table, index uin
 // MayRejectRows reports whether a query can leave out a row that it has read by one of its unique keys.
 func MayRejectRows(r Rel) bool {
 	switch r := r.(type) {
-	case *Project, *Sort:
+	case *Project, *Sort, *WithParams:
 		return MayRejectRows(r.Inputs()[0])
 	case *Filter:
 		s, ok := r.Input.(*Scan)
@@ -92,6 +92,30 @@ func MayRejectRows(r Rel) bool {
 		return !areAll(s.Table.Key) && !slices.ContainsFunc(s.Table.Indexes, func(x catalog.Index) bool { return !x.Computes() && areAll(x.Columns) })
 	}
 	return true
+}
+
+// JoinsOnlyByKey reports whether a query joins the scan that has some columns by its primary key, and by nothing else. It then returns each
+// row that it looks up there.
+func JoinsOnlyByKey(r Rel, columns ColumnSet) bool {
+	switch r := r.(type) {
+	case *Project:
+		return JoinsOnlyByKey(r.Input, columns)
+	case *Join:
+		if r.On == nil || (r.Kind != Inner && r.Kind != Semi) {
+			return false
+		}
+		conds := Conjuncts(r.On)
+		isLookedUp := func(side, other Rel) bool {
+			s, ok := side.(*Scan)
+			if !ok || len(conds) != len(s.Table.Key) || !OutputSet(s).Intersects(columns) {
+				return false
+			}
+			known := determinedColumns(OutputSet(other), conds, OutputSet(s))
+			return !slices.ContainsFunc(s.Table.Key, func(i int) bool { return !known.Has(s.Columns[i]) })
+		}
+		return isLookedUp(r.Left, r.Right) || isLookedUp(r.Right, r.Left)
+	}
+	return false
 }
 
 // ReturnsKeyRange reports whether a query returns all rows in some ranges of a primary key, and reads no others.

@@ -22,7 +22,7 @@ var (
 )
 
 // Calls is a set of kinds of calls.
-type Calls byte
+type Calls uint16
 
 // The kinds of calls.
 const (
@@ -41,6 +41,8 @@ const (
 	CallsSetConfig
 	// CallsSetter is a user-defined function that may call set_config, even if it is declared stable.
 	CallsSetter
+	// CallsLock is a LockRows.
+	CallsLock
 )
 
 // CallsOf returns the calls in an expression and its subqueries.
@@ -95,6 +97,8 @@ func CallsBelow(r Rel) Calls {
 		return calls | CallsBelow(r.Input)
 	case *Filter:
 		return calls | CallsBelow(r.Input)
+	case *LockRows:
+		return CallsLock | CallsBelow(r.Input)
 	case *Join:
 		return calls | CallsBelow(r.Left) | CallsBelow(r.Right)
 	}
@@ -108,6 +112,9 @@ func CallsBelow(r Rel) Calls {
 // alone shows it only below a limit, or if a row has several calls for one sequence. So most inserts with a serial key stay vectorized.
 func RunsRowByRow(r Rel) bool {
 	calls := CallsBelow(r)
+	if calls&CallsLock != 0 && locksForEachRow(r) {
+		return true
+	}
 	return calls&(CallsWriter|CallsReaderPerRow|CallsEffect) != 0 || calls&CallsNextval != 0 && showsSequenceOrder(r, false, new([]*Expr))
 }
 

@@ -46,6 +46,10 @@ func EachExpr(r Rel, visit func(*Expr)) {
 	case *Limit:
 		visitOptional(r.Count)
 		visitOptional(r.Offset)
+	case *LockRows:
+		for _, e := range r.Keys {
+			visit(e)
+		}
 	case *WithParams:
 		for _, e := range r.Values {
 			visit(e)
@@ -126,6 +130,11 @@ func rebuild(r Rel, rel func(Rel) Rel, fn func(*Expr) *Expr) Rel {
 		return &Sort{rel(r.Input), mapKeys(r.Keys, fn)}
 	case *Limit:
 		return &Limit{rel(r.Input), optional(r.Count), optional(r.Offset)}
+	case *LockRows:
+		c := *r
+		c.Input = rel(r.Input) // first: simplify then knows which keys are copies
+		c.Keys = MapExprs(r.Keys, fn)
+		return &c
 	case *Set:
 		c := *r
 		c.Left, c.Right = rel(r.Left), rel(r.Right)

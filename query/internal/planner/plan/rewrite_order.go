@@ -34,7 +34,7 @@ func isSorted(r Rel) bool {
 	switch r := r.(type) {
 	case *Sort:
 		return true
-	case *Filter, *Project, *ProjectSet, *Limit, *With:
+	case *Filter, *Project, *ProjectSet, *Limit, *With, *LockRows:
 		return isSorted(r.Inputs()[0])
 	case *Shared:
 		return r.sorted
@@ -55,7 +55,7 @@ func isList(r Rel) bool {
 		return len(r.Rows) > 1
 	case *ProjectSet, *Recursive, *WorkingTable:
 		return true
-	case *Filter, *Project, *Limit, *With:
+	case *Filter, *Project, *Limit, *With, *LockRows:
 		return isList(r.Inputs()[0])
 	case *Shared:
 		return r.list
@@ -99,7 +99,7 @@ func (o *optimizer) exposeKeys(r Rel) ([]Key, Rel) {
 			return o.withoutTies(keys, withInput(r, in))
 		}
 		return keys, withInput(r, in)
-	case *Filter, *Limit, *With:
+	case *Filter, *Limit, *With, *LockRows:
 		keys, in := o.exposeKeys(r.Inputs()[0])
 		return keys, withInput(r, in)
 	case *Project:
@@ -253,8 +253,9 @@ func showsInputOrder(r Rel, required bool) bool {
 	return required || callsVolatile(r)
 }
 
-// callsVolatile reports whether an expression of an operator is volatile.
+// callsVolatile reports whether an expression of an operator is volatile, or the operator locks rows.
 func callsVolatile(r Rel) (found bool) {
+	_, found = r.(*LockRows)
 	EachExpr(r, func(e *Expr) { found = found || IsVolatile(e) })
 	return found
 }

@@ -53,6 +53,10 @@ func prune(r Rel, need ColumnSet) Rel {
 		return RebuildProjectSet(r, prune(r.Input, requiredColumns(r, need)), pruneSubs)
 	case *Limit:
 		return &Limit{prune(r.Input, requiredColumns(r, need)), r.Count, r.Offset}
+	case *LockRows:
+		return withInput(r, prune(r.Input, requiredColumns(r, need)))
+	case *WithParams:
+		return &WithParams{prune(r.Input, need), MapExprs(r.Values, pruneSubs)}
 	case *Set:
 		return r.prune(need)
 	case *Recursive:
@@ -72,7 +76,7 @@ func prune(r Rel, need ColumnSet) Rel {
 //
 // The join then returns each left row exactly once, with or without a match. Views and ORMs produce such joins often.
 func (r *Join) isRedundant(need ColumnSet) bool {
-	if r.Kind != Left || r.Lateral || r.On == nil || need.Intersects(OutputSet(r.Right)) {
+	if r.Kind != Left || r.Lateral || r.On == nil || need.Intersects(OutputSet(r.Right)) || locksRows(r.Right) {
 		return false
 	}
 	return isUniqueOn(r.Right, determinedColumns(nil, Conjuncts(r.On), OutputSet(r.Right)), false)

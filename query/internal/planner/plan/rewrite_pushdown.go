@@ -55,6 +55,10 @@ func push(ctx context.Context, r Rel, conds []*Expr, nullRejected ColumnSet) Rel
 		return r.push(ctx, conds, nullRejected)
 	case *Limit:
 		return r.push(ctx, conds)
+	case *LockRows:
+		return r.push(ctx, conds)
+	case *WithParams:
+		return &WithParams{push(ctx, r.Input, conds, nullRejected), r.Values}
 	case *Set:
 		return r.push(ctx, conds)
 	case *With:

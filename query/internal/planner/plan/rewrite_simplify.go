@@ -47,6 +47,11 @@ func (o *optimizer) simplifyOperator(r Rel) Rel {
 	case *Limit:
 		o.hasBarrier = o.hasBarrier || r.isBarrier()
 		return o.limit(r)
+	case *LockRows:
+		o.locksRows = true
+		return emptyIfInputIs(rebuild(r, o.simplify, o.expr))
+	case *WithParams:
+		return rebuild(r, o.simplify, o.expr)
 	case *Set:
 		return o.set(r)
 	case *Recursive:
@@ -328,8 +333,6 @@ func (o *optimizer) limit(r *Limit) Rel {
 		return Fence(c.Input)
 	case c.Count != nil && c.Count.Op == Constant && c.Count.Value.Int() == 0 && c.Offset == nil:
 		return emptyRel(c.Input)
-	case o.locksRows: // SKIP LOCKED needs the limit at the top
-		return c
 	}
 	return cmp.Or(o.limitFirst(c), Rel(c))
 }

@@ -40,6 +40,8 @@ func isUniqueOn(r Rel, given ColumnSet, nulls bool) bool {
 		return isUniqueOn(r.Input, given, nulls)
 	case *Limit:
 		return r.Count != nil && r.Count.Op == Constant && r.Count.Value.Int() <= 1 || isUniqueOn(r.Input, given, nulls)
+	case *LockRows:
+		return isUniqueOn(r.Input, given, nulls)
 	case *Values:
 		return len(r.Rows) <= 1
 	case *With:
@@ -215,6 +217,8 @@ func notNullColumns(r Rel) (s ColumnSet) {
 	case *ProjectSet:
 		return notNullColumns(r.Input)
 	case *Limit:
+		return notNullColumns(r.Input)
+	case *LockRows:
 		return notNullColumns(r.Input)
 	}
 	return s

@@ -67,6 +67,8 @@ func (o *optimizer) unnest(r Rel, ordered bool) Rel {
 			return r
 		}
 		return &Limit{unnestInput(r.Input), r.Count, r.Offset}
+	case *LockRows, *WithParams:
+		return withInput(r, unnestInput(r.Inputs()[0]))
 	case *Set:
 		c := *r
 		c.Left, c.Right = unnestInput(r.Left), unnestInput(r.Right)
@@ -141,7 +143,7 @@ func (o *optimizer) subqueryToSemiJoin(in Rel, c *Expr) (Rel, bool) {
 	if c.Op == Not && c.Args[0].Op == Exists {
 		kind, c = Anti, c.Args[0]
 	}
-	if c.Sub == nil || c.Op == Scalar || IsVolatile(c) {
+	if c.Sub == nil || c.Op == Scalar || (IsVolatile(c) && !slices.Contains(o.joinable, c.Sub)) {
 		return nil, false
 	}
 	// Columns of queries further out count as outer columns as well.

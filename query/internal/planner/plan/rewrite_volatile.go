@@ -32,7 +32,7 @@ func (r *Filter) splitSessionConditions() (sessionConds []*Expr, others Rel) {
 	return sessionConds, addFilter(r.Input, rest)
 }
 
-// Volatile reports whether an operator or one below it calls a volatile function. Each run can then return other
+// Volatile reports whether an operator or one below it calls a volatile function or locks rows. Each run can then return other
 // rows.
 func Volatile(r Rel) bool { return callsVolatile(r) || slices.ContainsFunc(r.Inputs(), Volatile) }
 

@@ -93,7 +93,12 @@ func LockRows(ctx context.Context, tx *txn.Tx, l *plan.Lock, keys []string) erro
 		return err
 	})
 	if err == nil && len(left) > 0 {
-		return sqlstate.New(sqlstate.LockNotAvailable, "could not obtain lock on row in relation %q", l.Table.Name).On(l.Table.QualifiedName(), "", "")
+		return ErrRowLocked(l.Table)
 	}
 	return err
+}
+
+// ErrRowLocked returns the error of NOWAIT for a row of a table.
+func ErrRowLocked(t *catalog.Table) error {
+	return sqlstate.New(sqlstate.LockNotAvailable, "could not obtain lock on row in relation %q", t.Name).On(t.QualifiedName(), "", "")
 }

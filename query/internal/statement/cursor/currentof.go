@@ -52,7 +52,8 @@ func (l *LockedRows) rollbackTo(m Mark) {
 
 // Keep copies the hidden columns of the rows of a locking query.
 func (l *LockedRows) Keep(q *plan.Query, rows [][]value.Value) {
-	*l = LockedRows{locks: q.Locks, keys: make([][]value.Value, len(rows)), lost: map[lostRows]bool{}}
+	locks := slices.DeleteFunc(slices.Clone(q.Locks), func(l plan.Lock) bool { return l.Key == nil })
+	*l = LockedRows{locks: locks, keys: make([][]value.Value, len(rows)), lost: map[lostRows]bool{}}
 	for i, r := range rows {
 		l.keys[i] = slices.Clone(r[len(r)-q.Hidden:])
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
-	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -26,7 +25,7 @@ var _ exec.LocalSource = (*Transaction)(nil)
 
 // ReadsDirectly implements exec.LocalSource.
 func (s *Transaction) ReadsDirectly(first, last string) bool {
-	return !s.Changes.locks() && len(s.Locks) == 0 && s.Tx.LeadsKeys(first, last)
+	return s.Tx.LeadsKeys(first, last)
 }
 
 // Prefetch implements exec.LocalSource.
@@ -49,7 +48,8 @@ func (s *Transaction) Prefetch(ctx context.Context, spans []meta.Span, keys []st
 
 // LocksRange reports whether Prefetch reads the possible keys of a short range by the request for their locks, which saves a round trip.
 func (s *Transaction) LocksRange(first, last string) bool {
-	return s.Changes.locks() && s.Changes.IsRange && s.Changes.Table.Has(first) && s.IsRemote(first, last)
+	p := s.lockPlan()
+	return p != nil && s.Locks.Change.locksAll() && s.Locks.Change.IsRange && p.Changed.Has(first) && s.IsRemote(first, last)
 }
 
 // rowsPerFetch is how many wide rows lockRange reads at once, if they have not fitted in the reply with their locks.
@@ -58,7 +58,7 @@ const rowsPerFetch = 32
 // lockRange locks and returns the rows at some keys.
 func (s *Transaction) lockRange(ctx context.Context, _ []meta.Span, keys []string, _ int) (rows []txn.Row, ok bool, err error) {
 	inOrder := slices.SortedFunc(slices.Values(keys), catalog.CompareValues) // as rowwriter.ChangedRows.Lock
-	if err := lockwait.LockWith(ctx, s.Tx, inOrder, txn.LockOptions{Mode: s.Changes.Mode, Existing: true, Values: true}); err != nil {
+	if err := lockwait.LockWith(ctx, s.Tx, inOrder, txn.LockOptions{Mode: s.Locks.Change.Mode, Existing: true, Values: true}); err != nil {
 		return nil, false, err
 	}
 	for part := range slices.Chunk(keys, rowsPerFetch) {
@@ -100,8 +100,8 @@ func (s *Transaction) EdgeRows(ctx context.Context, start, end string, n int, la
 
 // LocalRows is txn.Tx.GetLocal for sorted keys of one table. It reads none if Row would lock them.
 func (s *Transaction) LocalRows(ctx context.Context, keys []string, visit func(key string, data []byte) bool) (int, error) {
-	if slices.ContainsFunc(s.Locks, func(l plan.Lock) bool { return l.Table.Has(keys[0]) }) ||
-		slices.ContainsFunc(keys, func(key string) bool { return s.Changes.locksRow(s.Tx, key) }) {
+	c := s.changeOf(s.scan)
+	if s.lockOf(s.scan) != nil || slices.ContainsFunc(keys, func(key string) bool { return c.locksRow(s.Tx, key) }) {
 		return 0, nil
 	}
 	defer s.Tx.ReadBefore(s.Tx.ReadBefore(s.Before))
@@ -114,20 +114,19 @@ func (s *Transaction) PrefetchKeys(ctx context.Context, keys []string) error {
 	if s.Tx.Format() < meta.FormatRowBatches {
 		return nil
 	}
-	for i := range s.Locks {
-		if s.Locks[i].Table.Has(keys[0]) {
-			if err := lockwait.LockRows(ctx, s.Tx, &s.Locks[i], keys); err != nil {
-				return err
-			}
-		}
+	if _, err := s.lockBeforeRead(ctx, keys...); err != nil {
+		return err
 	}
-	switch c := s.Changes; {
-	case !c.locks() || !c.Table.Has(keys[0]):
+	c := s.changeOf(s.scan)
+	switch {
+	case !c.locksAll() || !s.scan.Table.Has(keys[0]):
 		return s.Tx.Prefetch(ctx, keys)
-	case c.Tentative != nil:
+	case c.OnlyFree:
 		return nil
+	case c.MayReject:
+		s.Locks.noteTentative(s.Tx, keys...)
 	}
-	return lockwait.LockWith(ctx, s.Tx, keys, txn.LockOptions{Mode: s.Changes.Mode, Existing: true, Values: true})
+	return lockwait.LockWith(ctx, s.Tx, keys, txn.LockOptions{Mode: c.Mode, Existing: true, Values: true})
 }
 
 // IsRemote reports whether reading the keys from first to last can need messages.

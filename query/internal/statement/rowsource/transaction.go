@@ -13,24 +13,19 @@ import (
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
-	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
 	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
-	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
 // A Transaction reads rows through a transaction, from any shard.
 type Transaction struct {
 	Runner *runner.Runner
 	Tx     *txn.Tx
-	// Changes says which rows the statement will change. Rows that are read by their keys are locked first, so that another transaction
-	// waits for the row instead of a conflict. It may be nil.
-	Changes *Changes
-	// Locks are the tables of a SELECT ... FOR UPDATE, for the same reason.
-	Locks []plan.Lock
+	// Locks has the statement's row locks. If it is nil, only plan.LockRows locks rows.
+	Locks *Locks
 	// Spool receives all result rows, unless it is nil.
 	Spool *exec.RowSpool
 	// Spools keeps the rows that the plans of a statement share. It may be nil.
@@ -49,35 +44,9 @@ type Transaction struct {
 	// Statistics say which tables are small. It may be nil.
 	Statistics *catalog.AllStatistics
 
+	scan       *plan.Scan // see ReadFor; may be nil
 	prefetched []prefetchedSpans
-}
-
-// Changes describes the rows that a statement locks while it reads them. The zero value locks none.
-type Changes struct {
-	Table *catalog.Table
-	Mode  lock.Mode
-	// OnlyContended leaves the rows unlocked that have had no conflicts.
-	OnlyContended bool
-	// IsRange says that the statement changes all rows in the ranges that it reads, and would lock them afterwards.
-	IsRange bool
-	// Tentative is not nil if the statement may not change a row after all. Such a row must not make it wait, so it locks only those that
-	// are free, and lists them here for their release.
-	Tentative *[]string
-}
-
-func (c *Changes) locks() bool { return c != nil && c.Table != nil && !c.OnlyContended }
-
-// locksRow reports whether the row at a key is locked as it is read.
-func (c *Changes) locksRow(tx *txn.Tx, key string) bool {
-	return c != nil && c.Table != nil && (!c.OnlyContended || tx.IsContended(key)) && c.Table.Has(key)
-}
-
-// get reads and locks a row.
-func (c *Changes) get(ctx context.Context, tx *txn.Tx, key string) ([]byte, bool, error) {
-	if c.Tentative != nil && tx.LockMode(key) == 0 {
-		*c.Tentative = append(*c.Tentative, key)
-	}
-	return lockwait.GetAndLock(ctx, tx, key, txn.LockOptions{Mode: c.Mode, Existing: true, Speculative: true, NoWait: c.Tentative != nil})
+	onlyReads  bool // see WithoutLocks
 }
 
 // Open returns an iterator over the rows in [start, end), which the transaction reads in growing pages. It implements
@@ -136,20 +105,17 @@ func (s Transaction) rowAt(ctx context.Context, key string) exec.Rows {
 	}
 }
 
-// Row returns the row at a key. It locks the row first if the statement changes or locks its table. It implements exec.RowSource.
+// Row returns the row at a key. It locks the row first if the current scan feeds a change or a plan.LockRows. It implements exec.RowSource.
 func (s Transaction) Row(ctx context.Context, key string, used exec.Projection) ([]byte, bool, error) {
 	defer s.Tx.ReadBefore(s.Tx.ReadBefore(s.Before))
-	for i := range s.Locks {
-		if s.Locks[i].Table.Has(key) {
-			if err := lockwait.LockRows(ctx, s.Tx, &s.Locks[i], []string{key}); err != nil {
-				return nil, false, err
-			}
-		}
+	if s.changeOf(s.scan).locksRow(s.Tx, key) && s.scan.Table.Has(key) {
+		return s.getChanged(ctx, key)
 	}
-	if s.Changes.locksRow(s.Tx, key) {
-		return s.Changes.get(ctx, s.Tx, key)
+	isLocked, err := s.lockBeforeRead(ctx, key)
+	if err != nil {
+		return nil, false, err
 	}
-	if used != nil && len(s.Locks) == 0 {
+	if used != nil && !isLocked {
 		return s.Tx.GetPart(ctx, key, used)
 	}
 	return s.Tx.Get(ctx, key)
@@ -255,7 +221,7 @@ func (s *Transaction) input(params []value.Value, now value.Value, report *exec.
 // idleSources spares RunRowPlan the allocation of its source.
 var idleSources = sync.Pool{New: func() any { return new(Transaction) }}
 
-// RunRowPlan runs a query one row at a time. It uses only Runner, Tx, Before, Changes and Locks.
+// RunRowPlan runs a query one row at a time. It uses only Runner, Tx, Before and Locks.
 func (s Transaction) RunRowPlan(ctx context.Context, p *exec.RowPlan, in *exec.Input) ([][]value.Value, error) {
 	source := idleSources.Get().(*Transaction) //nolint:forcetypeassert // the pool has no others
 	*source = s
@@ -300,16 +266,6 @@ const pageBytes = 1 << 20
 func nextPageRows(limit int, page []txn.Row) int {
 	rowBytes := 1 + rowwriter.StoredBytes(page)/max(len(page), 1)
 	return min(4*limit, maxPageRows, max(pageBytes/rowBytes, firstPageRows))
-}
-
-// WithoutLocks returns a source of the same rows that locks none of them.
-func (s *Transaction) WithoutLocks() exec.Source {
-	if len(s.Locks) == 0 && (s.Changes == nil || s.Changes.Table == nil) {
-		return s
-	}
-	c := *s
-	c.Locks, c.Changes, c.prefetched = nil, nil, nil
-	return &c
 }
 
 // FirstShards returns the part of [start, end) that is in its first n shards, or with backward in its last.
