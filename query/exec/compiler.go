@@ -206,6 +206,8 @@ func (c *compiler) operator(r plan.Rel, need needs) (operator, layout, error) {
 		return c.partialAggregate(r, need)
 	case *plan.Final:
 		return c.finalAggregate(r, need)
+	case *plan.Expand:
+		return c.expand(r, need)
 	case *plan.Gather:
 		return c.gather(r, need)
 	case *plan.Received:

@@ -34,7 +34,7 @@ type fragment struct {
 func init() {
 	for _, r := range []plan.Rel{
 		&plan.Scan{}, &plan.Filter{}, &plan.Project{}, &plan.Join{}, &plan.Aggregate{}, &plan.Partial{}, &plan.Sort{}, &plan.Limit{},
-		&plan.Received{}, &plan.Values{}, &plan.Set{}, &plan.Lookup{}, &plan.Window{},
+		&plan.Received{}, &plan.Values{}, &plan.Set{}, &plan.Lookup{}, &plan.Window{}, &plan.Expand{},
 	} {
 		gob.Register(r)
 	}

@@ -26,7 +26,7 @@ var describeTo = flag.String("describe", "", "`file` for what this program sends
 // sentRels are the operators that fragments are made of, as init registers them.
 var sentRels = []any{
 	fragment{}, plan.Scan{}, plan.Filter{}, plan.Project{}, plan.Join{}, plan.Aggregate{}, plan.Partial{}, plan.Sort{}, plan.Limit{},
-	plan.Received{}, plan.Values{}, plan.Set{}, plan.BloomProbe{}, plan.Lookup{}, plan.Window{},
+	plan.Received{}, plan.Values{}, plan.Set{}, plan.BloomProbe{}, plan.Lookup{}, plan.Window{}, plan.Expand{},
 }
 
 // lastOf are the last enumerators of each type that is sent.

@@ -146,6 +146,8 @@ func TestSpill(t *testing.T) {
 		{"aggregate", "select count(distinct a), count(distinct b), sum(distinct c), count(*) from t"},
 		{"aggregate", "select c % 3, count(distinct a), sum(distinct d) filter (where a % 2 = 0), max(distinct b) from t group by c % 3"},
 		{"aggregate", "select c, string_agg(b, ',' order by a), count(distinct d) from t group by c"},
+		{"aggregate", "select c, d, count(*), avg(a), max(b) from t group by cube (c, d)"},
+		{"aggregate", "select b, c, count(*), count(distinct a) from t group by rollup (b, c)"},
 		{"join", "select t.a, b, e from u join t on t.a = u.a"},
 		{"join", "select t.a, b, e from u left join t on t.a = u.a and t.d > 10"},
 		{"join", "select t.a, b, e from u full join t on t.a = u.a and t.c = u.c"},

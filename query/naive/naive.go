@@ -97,6 +97,8 @@ func (e *evaluator) rows(r plan.Rel) ([][]value.Value, error) {
 		return e.join(r)
 	case *plan.Aggregate:
 		return e.aggregate(r)
+	case *plan.Expand:
+		return e.expand(r)
 	case *plan.Window:
 		return e.window(r)
 	case *plan.ProjectSet:

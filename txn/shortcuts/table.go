@@ -28,6 +28,7 @@ var Table = []Shortcut{
 	{"BlockSample", "reading all rows, for ANALYZE", "", "TestAnalyzeReadsSampleOfBlocks"},
 	{"Pruning", "all partitions, and the routing of each row", "maxKeys maxListedRows", "TestOnePartitionCostsTheSameAmongMany"},
 	{"PartialUnion", "gathering the rows of partitions, or of a UNION ALL, for an aggregate", "", "TestPartitionsAggregateTheirOwnRows"},
+	{"PartialSets", "gathering the rows for grouping sets, and aggregating each row once for each set", "", "TestGroupingSetsAggregateInShards"},
 	{"ColumnScan", "whole rows for DDL", "firstBatch maxColumnPageBytes", "TestColumnScanReadsFewWholeRows"},
 	{"Attachments", "rewriting and scanning large values with their row", "minOutOfLineBytes", "TestUpdateLeavesLargeValuesAlone"},
 	{"CarriedValues", "reading the large values that an UPDATE or DELETE does not look at", "", "TestChangesDoNotReadCarriedValues"},

@@ -17,6 +17,7 @@ const (
 	BlockSample   id = "BlockSample"
 	Pruning       id = "Pruning"
 	PartialUnion  id = "PartialUnion"
+	PartialSets   id = "PartialSets"
 	ColumnScan    id = "ColumnScan"
 	Attachments   id = "Attachments"
 	CarriedValues id = "CarriedValues"

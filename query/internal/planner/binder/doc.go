@@ -15,7 +15,7 @@
 //
 // The result has no implicit parts: each cast is an expression, each call names one overload, and views are
 // expanded. So is a CTE, unless its references share its rows. Many constructs become simpler ones, so the optimizer and the executor need not know them. For example,
-// BETWEEN becomes two comparisons, DISTINCT ON a window function, and grouping sets a union.
+// BETWEEN becomes two comparisons, and DISTINCT ON a window function.
 //
 // # How DDL is bound
 //
@@ -26,7 +26,7 @@
 //
 // Start with query.go, resolver.go, select.go, scope.go, expr.go and types.go; for DDL, with ddl.go.
 //
-//	queries         query, select, values, setoperation, distinct, limit, locking, selectseries, subqueryresult, output
+//	queries         query, select, values, setoperation, distinct, repeatedkey, limit, locking, selectseries, subqueryresult, output
 //	FROM            from, scope, keyfacts, view, functionfrom, userfunctionfrom, tablesample
 //	WITH            with, with_rows, recursive, selfreference, searchcycle, modifyingcte
 //	grouping        group, aggregate, groupingsets, groupingcall, hypothetical, window

@@ -5,6 +5,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -17,11 +18,13 @@ import (
 
 // groups collects the GROUP BY expressions, aggregates and window functions of a query while it is bound.
 type groups struct {
-	binder      *binder
-	grouped     bool // the query has GROUP BY, HAVING or an aggregate
-	groupBy     []*plan.Expr
-	absent      []*plan.Expr   // grouping expressions that are null: see expandGroupingSets
-	duplicate   bool           // it is a grouping set that GROUP BY DISTINCT drops
+	binder  *binder
+	targets []target     // the select list, and the keys that shareCalls has added
+	grouped bool         // the query has GROUP BY, HAVING or an aggregate
+	groupBy []*plan.Expr // without repetitions, except of different result columns
+	// results has the expression in the select list for each of groupBy, nil if there is none.
+	results     []*plan.Expr
+	sets        []groupingSet  // nil unless there are several grouping sets
 	generated   plan.ColumnSet // by the set-returning functions that run before the grouping
 	aggs        []plan.Aggregation
 	calls       []groupingCall
@@ -32,38 +35,104 @@ type groups struct {
 	place   string
 }
 
+// A groupClause is a GROUP BY clause while it is bound. out and exprs are the result columns, to which it can refer.
+type groupClause struct {
+	groups *groups
+	scope  *scope
+	out    []namedColumn
+	exprs  []*plan.Expr
+}
+
 // groupBy binds a GROUP BY clause.
 func (b *binder) groupBy(s *scope, g *groups, stmt *pgquery.SelectStmt, targets []target) error {
-	list := stmt.GroupClause
-	_, isSet := b.absentGroups[stmt]
-	if len(list) == 0 && !isSet {
+	if len(stmt.GroupClause) == 0 {
 		return nil
 	}
 	g.grouped, g.place = true, "GROUP BY"
 	defer func() { g.place = "" }()
-	out := make([]namedColumn, len(targets))
-	exprs := make([]*plan.Expr, len(targets))
+	c := groupClause{groups: g, scope: s, out: make([]namedColumn, len(targets)), exprs: make([]*plan.Expr, len(targets))}
 	for i, t := range targets {
-		out[i], exprs[i] = namedColumn{name: t.name}, t.expr
+		c.out[i], c.exprs[i] = namedColumn{name: t.name}, t.expr
 	}
-	for _, n := range list {
-		e, err := b.outputOrExpr(s, n, out, exprs, "GROUP BY", false)
-		if err != nil {
-			return err
+	if !hasGroupingSets(stmt) {
+		for _, n := range stmt.GroupClause {
+			if _, err := c.bindKeys(n); err != nil {
+				return err
+			}
 		}
-		if err := g.refuseInGroupBy(e); err != nil {
-			return err
-		}
-		if err := checkEquality(e); err != nil {
-			return err
-		}
-		if g.groupBy = append(g.groupBy, b.unknownAsText(e)); isRecord(e) && n.GetColumnRef() != nil {
-			g.groupBy = append(g.groupBy, partsOfRow(e)...)
+		return nil
+	}
+	sets, err := c.groupingSets(stmt)
+	if len(sets) > 1 {
+		g.sets = sets
+	}
+	for i, t := range targets { // a literal becomes a column, which can be null
+		if key := slices.Index(g.results, t.expr); key >= 0 && isUntyped(t.expr) {
+			targets[i].expr, g.results[key] = g.groupBy[key], g.groupBy[key]
 		}
 	}
-	err := b.bindAbsent(s, g, stmt, out, exprs)
-	g.nullAbsentTargets(targets, exprs)
 	return err
+}
+
+// bindKeys binds an expression of GROUP BY, and returns its position in groups.groupBy. For a whole row, those of its parts follow.
+func (c *groupClause) bindKeys(n *pgquery.Node) (keys []int, _ error) {
+	e, err := c.groups.binder.outputOrExpr(c.scope, n, c.out, c.exprs, "GROUP BY", false)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.groups.refuseInGroupBy(e); err != nil {
+		return nil, err
+	}
+	if err := checkEquality(e); err != nil {
+		return nil, err
+	}
+	keys = append(keys, c.addKey(e))
+	if isRecord(e) && n.GetColumnRef() != nil {
+		for _, part := range partsOfRow(e) {
+			keys = append(keys, c.addKey(part))
+		}
+	}
+	return keys, nil
+}
+
+// addKey returns the position of an expression in groups.groupBy, and adds it if it is new.
+//
+// As in PostgreSQL, an expression stands for the first result column that equals it, and each result column is a key of its own. So in
+// SELECT x AS a, x AS b ... GROUP BY a, ROLLUP (b), only b becomes null.
+func (c *groupClause) addKey(e *plan.Expr) int {
+	g := c.groups
+	interrupt.Check(g.binder.ctx)
+	var result *plan.Expr
+	if i := indexOfExpr(c.exprs, e); i >= 0 {
+		result = c.exprs[i]
+	}
+	e = g.binder.unknownAsText(e)
+	for i, key := range g.groupBy {
+		if g.results[i] == result && (result != nil || plan.EqualUpToIDs(e, key)) {
+			return i
+		}
+	}
+	g.groupBy, g.results = append(g.groupBy, e), append(g.results, result)
+	return len(g.groupBy) - 1
+}
+
+// indexOfExpr returns the position of e itself in a list, or else that of the first equal expression. It returns -1 if there is none.
+func indexOfExpr(list []*plan.Expr, e *plan.Expr) int {
+	if i := slices.Index(list, e); i >= 0 {
+		return i
+	}
+	return slices.IndexFunc(list, func(o *plan.Expr) bool { return plan.EqualUpToIDs(e, o) })
+}
+
+// keyOf returns the position in g.groupBy of the grouping column that replaces an expression, -1 if there is none.
+func (g *groups) keyOf(e *plan.Expr) int {
+	if i := slices.Index(g.results, e); i >= 0 && !isUntyped(e) {
+		return i
+	}
+	if e.Op == plan.Constant && g.sets != nil { // it stays, even in a set that lacks an equal constant
+		return -1
+	}
+	return indexOfExpr(g.groupBy, e)
 }
 
 // refuseInGroupBy returns an error if an expression needs a value that is computed after the grouping.
@@ -85,31 +154,24 @@ func (g *groups) containsAggregate(e *plan.Expr) (found bool) {
 
 // isAggregate reports whether a column is the result of an aggregate or of GROUPING.
 func (g *groups) isAggregate(id plan.ID) bool {
-	return slices.ContainsFunc(g.aggs, func(a plan.Aggregation) bool { return a.ID == id }) ||
-		slices.ContainsFunc(g.calls, func(c groupingCall) bool { return c.id == id })
+	return slices.ContainsFunc(g.aggs, func(a plan.Aggregation) bool { return a.ID == id }) || g.isGroupingCall(id)
 }
 
 // aggregate returns the Aggregate operator with the HAVING filter. It rewrites exprs and keys, which are
 // computed after grouping, to refer to its output. It fails if they use a column that is neither grouped nor aggregated.
 func (g *groups) aggregate(rel plan.Rel, s *scope, having *plan.Expr, exprs []*plan.Expr, keys []plan.Key) (plan.Rel, error) {
-	bits, err := g.groupingResults()
-	if err != nil {
+	if err := g.resolveGroupingCalls(); err != nil {
 		return nil, err
 	}
 	agg, ids := g.newAggregate(rel, s)
 	var ungrouped *plan.Expr
 	afterGrouping := func(e *plan.Expr) *plan.Expr {
 		return plan.RewriteDeep(e, func(e *plan.Expr) *plan.Expr {
-			if v, ok := bits[e.ID]; ok && e.Op == plan.Column {
-				return &plan.Expr{Op: plan.Constant, Type: e.Type, Value: v, At: e.At}
+			if g.sets == nil && e.Op == plan.Column && g.isGroupingCall(e.ID) { // the only set has all arguments
+				return &plan.Expr{Op: plan.Constant, Type: e.Type, Value: value.NewInt(value.Int4, 0), At: e.At}
 			}
-			for i, grouping := range g.groupBy {
-				if plan.EqualUpToIDs(e, grouping) {
-					return &plan.Expr{Op: plan.Column, Type: e.Type, ID: ids[i], At: e.At}
-				}
-			}
-			if null := g.nullIfAbsent(e); null != nil {
-				return null
+			if i := g.keyOf(e); i >= 0 {
+				return &plan.Expr{Op: plan.Column, Type: e.Type, ID: ids[i], At: e.At}
 			}
 			if e.Op != plan.Column || slices.Contains(agg.Group, e.ID) {
 				return e
@@ -127,13 +189,10 @@ func (g *groups) aggregate(rel plan.Rel, s *scope, having *plan.Expr, exprs []*p
 	if having != nil {
 		out = &plan.Filter{Input: agg, Cond: afterGrouping(having)}
 	}
-	if g.duplicate {
-		out = &plan.Filter{Input: out, Cond: &plan.Expr{Op: plan.Constant, Type: plan.Boolean, Value: value.NewBool(false)}}
-	}
 	// A sort key that equals a result expression must stay equal to it.
 	resultIndexes := make([]int, len(keys))
 	for i, k := range keys {
-		resultIndexes[i] = slices.IndexFunc(exprs, func(e *plan.Expr) bool { return plan.EqualUpToIDs(e, k.Expr) })
+		resultIndexes[i] = indexOfExpr(exprs, k.Expr)
 	}
 	for i := range exprs {
 		exprs[i] = afterGrouping(exprs[i])
@@ -156,7 +215,6 @@ func (g *groups) aggregate(rel plan.Rel, s *scope, having *plan.Expr, exprs []*p
 
 // newAggregate returns the Aggregate operator over rel, and the column of each GROUP BY expression.
 func (g *groups) newAggregate(rel plan.Rel, s *scope) (*plan.Aggregate, []plan.ID) {
-	b := g.binder
 	projection := &plan.Project{Input: rel}
 	for _, id := range rel.Outputs() {
 		t := columnTypeIn(s, id)
@@ -165,20 +223,25 @@ func (g *groups) newAggregate(rel plan.Rel, s *scope) (*plan.Aggregate, []plan.I
 		}
 		projection.Columns = append(projection.Columns, plan.Computed{ID: id, Expr: plan.ColumnRef(id, t)})
 	}
-	agg := &plan.Aggregate{Aggs: g.aggs, One: len(g.groupBy) == 0}
-	ids := make([]plan.ID, len(g.groupBy))
-	computed := false
+	ids, passed := make([]plan.ID, len(g.groupBy)), len(projection.Columns)
 	for i, e := range g.groupBy {
-		if ids[i] = e.ID; e.Op != plan.Column {
-			ids[i], computed = b.newID(), true
-			projection.Columns = append(projection.Columns, plan.Computed{ID: ids[i], Expr: e})
-		}
-		if !slices.Contains(agg.Group, ids[i]) {
-			agg.Group = append(agg.Group, ids[i])
+		ids[i] = e.ID
+		if e.Op != plan.Column || (g.sets != nil && !isOwnColumn(s, e.ID)) { // an Expand copies only columns of its input
+			ids[i] = g.addColumn(projection, e).ID
 		}
 	}
-	if agg.Input = rel; computed {
+	agg := &plan.Aggregate{Input: rel, Aggs: g.aggs, One: len(g.groupBy) == 0 && g.sets == nil}
+	switch {
+	case g.sets != nil:
+		sets := g.newExpand(g.computeOperands(projection), ids)
+		agg.Input, agg.Group = sets, slices.Clone(sets.Labels)
+	case len(projection.Columns) > passed:
 		agg.Input = projection
+	}
+	for _, id := range ids {
+		if !slices.Contains(agg.Group, id) {
+			agg.Group = append(agg.Group, id)
+		}
 	}
 	return agg, ids
 }

@@ -7,13 +7,13 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A groupingCall is a call of GROUPING. Expressions refer to it as the column id until its query's GROUP BY is bound.
+// A groupingCall is a call of GROUPING. Expressions refer to it as the column id, which is a label of plan.Expand.
 type groupingCall struct {
 	id   plan.ID
 	args []*plan.Expr
+	keys []int // the positions of args in groups.groupBy
 }
 
 // maxGroupingArguments is the number of bits in the result of GROUPING.
@@ -42,30 +42,46 @@ func (b *binder) groupingCall(s *scope, f *pgquery.GroupingFunc) (*plan.Expr, er
 	case owner.groups.inAggregate:
 		return nil, errNestedAggregate(at)
 	}
-	owner.groups.grouped, owner.groups.calls = true, append(owner.groups.calls, call)
-	return &plan.Expr{Op: plan.Column, Type: value.Type{Kind: value.Int4}, ID: call.id, At: at}, nil
+	g := owner.groups
+	g.grouped = true
+	// Equal calls share a column, as equal aggregates do.
+	if i := slices.IndexFunc(g.calls, func(o groupingCall) bool { return slices.EqualFunc(o.args, call.args, plan.EqualUpToIDs) }); i >= 0 {
+		call = g.calls[i]
+	} else {
+		g.calls = append(g.calls, call)
+	}
+	return &plan.Expr{Op: plan.Column, Type: plan.LabelType, ID: call.id, At: at}, nil
 }
 
-// groupingResults returns the result of each call of GROUPING by its column: a bit for each argument, 1 if it is not in the
-// grouping set.
-func (g *groups) groupingResults() (results map[plan.ID]value.Value, _ error) {
-	for _, call := range g.calls {
-		bits := int64(0)
+// isGroupingCall reports whether a column is the result of GROUPING.
+func (g *groups) isGroupingCall(id plan.ID) bool {
+	return slices.ContainsFunc(g.calls, func(c groupingCall) bool { return c.id == id })
+}
+
+// resolveGroupingCalls finds the arguments of each call of GROUPING among the expressions of GROUP BY.
+func (g *groups) resolveGroupingCalls() error {
+	for i := range g.calls {
+		call := &g.calls[i]
 		for _, a := range call.args {
-			switch bits <<= 1; {
-			case containsEqual(g.groupBy, a):
-			case containsEqual(g.absent, a):
-				bits |= 1
-			default:
-				return nil, sqlstate.New(sqlstate.GroupingError, "arguments to GROUPING must be grouping expressions of the associated query level").At(a.At)
+			key := indexOfExpr(g.groupBy, a)
+			if key < 0 {
+				return sqlstate.New(sqlstate.GroupingError, "arguments to GROUPING must be grouping expressions of the associated query level").At(a.At)
 			}
+			call.keys = append(call.keys, key)
 		}
-		if results == nil {
-			results = map[plan.ID]value.Value{}
-		}
-		results[call.id] = value.NewInt(value.Int4, bits)
 	}
-	return results, nil
+	return nil
+}
+
+// resultIn returns the result of the call in a grouping set: a bit for each argument, 1 if the set lacks it.
+func (c *groupingCall) resultIn(set groupingSet) (bits int32) {
+	for _, key := range c.keys {
+		bits <<= 1
+		if !set.has(key) {
+			bits |= 1
+		}
+	}
+	return bits
 }
 
 // containsEqual reports whether a list has an expression that computes the same as e.

@@ -112,11 +112,9 @@ type binder struct {
 	// untypedParams are the references to parameters that had no type when they were first bound. A CTE is bound
 	// at each reference, and must get the same types each time.
 	untypedParams map[*pgquery.ParamRef]bool
-	// absentGroups has the queries that expandGroupingSets has made.
-	absentGroups map[*pgquery.SelectStmt]groupingSet
-	lastID       plan.ID
-	depth        int
-	nodes        int
+	lastID        plan.ID
+	depth         int
+	nodes         int
 	// deepest is the most that depth has been, also within the CTEs that were read. placedNodes counts the plans of CTEs where they are placed.
 	deepest, placedNodes int
 	// shared are the rows that the references to the CTEs of a change share.
@@ -246,8 +244,7 @@ type queryOptions struct {
 }
 
 // query binds a query of any form with its WITH clause, ORDER BY and LIMIT: a SELECT, a set operation, VALUES, or the
-// placeholder of a subquery that ran before. It expands grouping sets first. It returns the plan and the columns of its
-// result.
+// placeholder of a subquery that ran before. It returns the plan and the columns of its result.
 func (b *binder) query(outer *scope, s *pgquery.SelectStmt, opts queryOptions) (plan.Rel, []namedColumn, error) {
 	if err := b.enter(); err != nil {
 		return nil, nil, err
@@ -271,11 +268,6 @@ func (b *binder) query(outer *scope, s *pgquery.SelectStmt, opts queryOptions) (
 	var rel plan.Rel
 	var out []namedColumn
 	var err error
-	if hasGroupingSets(s) {
-		if s, err = b.expandGroupingSets(s); err != nil {
-			return nil, nil, err
-		}
-	}
 	switch result := b.resultFor(s); {
 	case result != nil:
 		rel, out = b.returnedRows(result, opts.keepUnknown)

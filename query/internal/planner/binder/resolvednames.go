@@ -363,19 +363,27 @@ func (n *resolvedNames) nameResults(q *pgquery.SelectStmt, names []string) *pgqu
 		}
 		t.Name = names[i]
 		for _, list := range [][]*pgquery.Node{q.SortClause, q.GroupClause, q.DistinctClause} {
-			for j, key := range list {
-				if n.isResult(key, old) {
-					position := &pgquery.Node{Node: &pgquery.Node_AConst{AConst: &pgquery.A_Const{Val: &pgquery.A_Const_Ival{Ival: &pgquery.Integer{Ival: int32(i + 1)}}}}}
-					if key.GetSortBy() != nil {
-						key.GetSortBy().Node = position
-					} else {
-						list[j] = position
-					}
-				}
-			}
+			n.referByPosition(list, old, i+1)
 		}
 	}
 	return q
+}
+
+// referByPosition replaces the name of a result column by its position in a list of ORDER BY, GROUP BY or DISTINCT ON.
+func (n *resolvedNames) referByPosition(list []*pgquery.Node, name string, position int) {
+	for i, key := range list {
+		switch {
+		case key.GetGroupingSet() != nil:
+			n.referByPosition(key.GetGroupingSet().Content, name, position)
+		case isGroupingList(key):
+			n.referByPosition(key.GetRowExpr().Args, name, position)
+		case !n.isResult(key, name):
+		case key.GetSortBy() != nil:
+			key.GetSortBy().Node = pgquery.MakeAConstIntNode(int64(position), 0)
+		default:
+			list[i] = pgquery.MakeAConstIntNode(int64(position), 0)
+		}
+	}
 }
 
 // isResult reports whether an item of ORDER BY, GROUP BY or DISTINCT ON is a column of the result, by its name.

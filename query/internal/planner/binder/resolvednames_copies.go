@@ -7,8 +7,8 @@ import (
 	"github.com/phantomdb/phantomdb/query/parse"
 )
 
-// Grouping sets and some parts of changes are bound as copies, and an expression that grouping sets repeat is bound once. The stored text
-// is that of the original tree, so its nodes must learn how the ones in their place were resolved.
+// Some parts of changes are bound as copies. The stored text is that of the original tree, so its nodes must learn how the ones in their
+// place were resolved.
 
 // A standIn is a node that is bound instead of an equal one.
 type standIn struct{ bound, original any }

@@ -136,7 +136,7 @@ func (b *binder) expandFields(s *scope, x *pgquery.A_Indirection) (out []target,
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, target{c.Name, e})
+		out = append(out, target{name: c.Name, expr: e})
 	}
 	switch {
 	case out != nil:
@@ -150,7 +150,7 @@ func (b *binder) expandFields(s *scope, x *pgquery.A_Indirection) (out []target,
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, target{f.Name, e})
+		out = append(out, target{name: f.Name, expr: e})
 	}
 	b.names.addFields(x, out)
 	return out, nil

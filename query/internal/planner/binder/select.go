@@ -106,6 +106,7 @@ func (b *binder) bindFromAndTargets(c *selectClauses, s *pgquery.SelectStmt, loc
 	}
 	c.scope.series = c.series
 	c.targets, err = b.targets(c.scope, s.TargetList)
+	c.groups.targets = c.targets
 	c.scope.series, c.series.repeats = nil, true
 	return err
 }
@@ -218,6 +219,7 @@ func (b *binder) fromAll(s *scope, list []*pgquery.Node, locks *lockingQuery) (p
 type target struct {
 	name string
 	expr *plan.Expr
+	node *pgquery.Node // nil for a column of *
 }
 
 // targets binds a SELECT list or a RETURNING clause.
@@ -250,12 +252,16 @@ func (b *binder) targets(s *scope, list []*pgquery.Node) (out []target, err erro
 		if name == "" {
 			name = defaultName(t.Val)
 		}
-		out = append(out, target{name, e})
+		out = append(out, target{name, e, t.Val})
 	}
 	if len(out) > maxColumns {
-		return nil, sqlstate.New(sqlstate.TooManyColumns, "target lists can have at most %d entries", maxColumns)
+		return nil, errTooManyTargets()
 	}
 	return out, nil
+}
+
+func errTooManyTargets() error {
+	return sqlstate.New(sqlstate.TooManyColumns, "target lists can have at most %d entries", maxColumns)
 }
 
 // parseStar reports whether an item is * or t.*, and returns the table name.
@@ -292,7 +298,7 @@ func (b *binder) expandStar(s *scope, source string, at int) (out []target, err 
 			if c.isVisible(source) {
 				b.requireSelect(&c)
 				b.names.addColumn(s, level, from, &c)
-				out = append(out, target{c.name, &plan.Expr{Op: plan.Column, Type: c.typ, ID: c.id, At: at}})
+				out = append(out, target{name: c.name, expr: &plan.Expr{Op: plan.Column, Type: c.typ, ID: c.id, At: at}})
 			}
 		}
 	}
@@ -474,7 +480,11 @@ func (b *binder) outputOrExpr(s *scope, n *pgquery.Node, out []namedColumn, expr
 	}
 	ref := n.GetColumnRef()
 	if len(parse.Unmarked(ref)) != 1 || ref.Fields[0].GetString_() == nil {
+		last := b.lastID
 		e, err := b.expr(s, n)
+		if err == nil && preferOutput && exprs != nil {
+			e = s.groups.shareCalls(n, e, last)
+		}
 		if err == nil && hasParam(n) && (plan.IsVolatile(e) || b.callsSeries(n)) {
 			b.comparesParams = true
 		}

@@ -17,7 +17,7 @@ func (c *selectClauses) addGroupedSeries(b *binder) error {
 		return nil
 	}
 	var needed plan.ColumnSet
-	for _, e := range slices.Concat(g.groupBy, g.absent) {
+	for _, e := range g.groupBy {
 		e.ReferencedColumns(needed.Add)
 	}
 	early, late := &plan.ProjectSet{}, &plan.ProjectSet{Number: all.Number}

@@ -241,6 +241,8 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 		return d.join(r)
 	case *Aggregate:
 		return d.aggregate(d.withExtremeRows(r))
+	case *Expand:
+		return withInput(r, d.gatherRows(r.Input)), nil
 	case *Sort:
 		return d.sort(r)
 	case *Window:

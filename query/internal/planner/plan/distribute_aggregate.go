@@ -15,6 +15,8 @@ import (
 //     On a single node, that must reduce the rows: see hasTooManyGroups.
 //  3. The DISTINCT aggregates share their arguments: see aggregateDistinct.
 //  4. Otherwise the rows are gathered first.
+//
+// For grouping sets see aggregateSets.
 
 // A Partial aggregates a part of the rows. A Final combines the results.
 type Partial struct {
@@ -60,6 +62,9 @@ func (a *Aggregation) partialColumns() int {
 // aggregates. For DISTINCT see aggregateDistinct. If the fragments cannot compute the aggregates, even in part, it
 // aggregates after gathering the rows.
 func (d *distributor) aggregate(r *Aggregate) (Rel, *fragment) {
+	if out := d.aggregateSets(r); out != nil {
+		return out, nil
+	}
 	if out := d.aggregateUnion(r); out != nil {
 		return out, nil
 	}

@@ -9,27 +9,36 @@ import (
 // aggregateUnion computes partial aggregates in each branch of a UNION ALL, so that the rows of partitions stay on their nodes. It returns
 // nil for other inputs, and for aggregates that fragments cannot compute in part.
 func (d *distributor) aggregateUnion(r *Aggregate) Rel {
-	needsAllRows := func(a Aggregation) bool {
-		return a.partialColumns() == 0 || needsSession(a.Filter) || slices.ContainsFunc(a.Args, needsSession)
-	}
 	if !isProjectedUnion(r.Input) || !shortcut.PartialUnion.Take(!slices.ContainsFunc(r.Aggs, needsAllRows)) {
 		return nil
 	}
 	final := &Final{*r, d.newPartialColumns(r.Aggs)}
-	final.Input = mapBranches(r.Input, func(branch Rel) Rel {
+	final.Input = d.inEachBranch(r.Input, func(in Rel) Rel {
 		part := Partial(*final)
-		part.Input = branch
-		d.markReduced(branch)
-		in, s := d.distribute(branch)
-		if s != nil {
-			f := *s
-			part.Input, f.Input, f.Order = s.Input, &part, nil
-			return d.gather(&f)
-		}
 		part.Input = in
 		return &part
 	})
 	return final
+}
+
+// needsAllRows reports whether fragments cannot compute an aggregate in part.
+func needsAllRows(a Aggregation) bool {
+	return a.partialColumns() == 0 || needsSession(a.Filter) || slices.ContainsFunc(a.Args, needsSession)
+}
+
+// inEachBranch distributes r, and gathers the results of the operators that reduce puts above any part of its rows: each branch of a UNION
+// ALL, and each bucket of a fragment.
+func (d *distributor) inEachBranch(r Rel, reduce func(in Rel) Rel) Rel {
+	return mapBranches(r, func(branch Rel) Rel {
+		d.markReduced(branch)
+		in, s := d.distribute(branch)
+		if s == nil {
+			return reduce(in)
+		}
+		f := *s
+		f.Input, f.Order = reduce(s.Input), nil
+		return d.gather(&f)
+	})
 }
 
 // needsSession reports whether only the client's node can compute an expression, which may be nil.

@@ -139,6 +139,8 @@ func (e *Estimator) estimate(r Rel) float64 {
 		return e.lookup(r)
 	case *Aggregate:
 		return e.aggregate(r)
+	case *Expand:
+		return e.expand(r)
 	case *Partial:
 		return e.aggregate(&r.Aggregate)
 	case *Final:
@@ -294,6 +296,9 @@ func (e *Estimator) aggregate(r *Aggregate) float64 {
 	}
 	if r.One {
 		n = 1
+	}
+	if sets, ok := r.Input.(*Expand); ok {
+		n = e.groupsOfSets(sets, r.Group)
 	}
 	for i := range r.Aggs {
 		e.setStats(r.Aggs[i].ID, columnStats{distinct: n})

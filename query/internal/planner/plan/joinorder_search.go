@@ -57,6 +57,8 @@ func (o *optimizer) orderJoins(r Rel) Rel {
 		}
 	case *Aggregate:
 		o.consumer = joinConsumer{groups: true, group: r.Group}
+	case *Expand:
+		o.consumer = joinConsumer{groups: above.groups, group: r.finestGroup(above.group)}
 	}
 	return rebuild(r, o.orderJoins, o.orderSubqueries)
 }

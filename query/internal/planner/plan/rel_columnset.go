@@ -154,7 +154,7 @@ func OuterColumns(r Rel) ColumnSet {
 // addDefined adds the columns that an operator tree and its subqueries define.
 func (s *ColumnSet) addDefined(r Rel) {
 	switch r.(type) {
-	case *Scan, *SystemScan, *Project, *Set, *Values, *Aggregate, *Window, *ProjectSet, *Recursive, *WorkingTable, *Shared, *Merge, *Chunk:
+	case *Scan, *SystemScan, *Project, *Set, *Values, *Aggregate, *Expand, *Window, *ProjectSet, *Recursive, *WorkingTable, *Shared, *Merge, *Chunk:
 		for _, id := range r.Outputs() {
 			s.Add(id)
 		}

@@ -26,6 +26,8 @@ func ColumnType(r Rel, id ID) value.Type {
 			}
 		}
 		return ColumnType(r.Input, id)
+	case *Expand:
+		return r.columnType(id)
 	case *Window:
 		for i := range r.Funcs {
 			if f := &r.Funcs[i]; f.ID == id {

@@ -39,6 +39,10 @@ func EachExpr(r Rel, visit func(*Expr)) {
 				visitOptional(e)
 			}
 		}
+	case *Expand:
+		for _, k := range r.Keys {
+			visit(k.Expr)
+		}
 	case *Sort:
 		for i := range r.Keys {
 			visit(r.Keys[i].Expr)
@@ -106,6 +110,8 @@ func rebuild(r Rel, rel func(Rel) Rel, fn func(*Expr) *Expr) Rel {
 		return &c
 	case *Aggregate:
 		return &Aggregate{rel(r.Input), r.Group, mapAggs(r.Aggs, fn), r.One}
+	case *Expand:
+		return r.rebuild(rel(r.Input), fn)
 	case *Partial:
 		c := *r
 		c.Input, c.Aggs = rel(r.Input), mapAggs(r.Aggs, fn)

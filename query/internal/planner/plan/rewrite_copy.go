@@ -31,6 +31,10 @@ func (o *optimizer) assignNewIDs(r Rel, mapping map[ID]ID) {
 		for i := range r.Aggs {
 			add(r.Aggs[i].ID)
 		}
+	case *Expand:
+		for _, id := range r.Added() {
+			add(id)
+		}
 	case *Window:
 		for i := range r.Funcs {
 			add(r.Funcs[i].ID)
@@ -118,6 +122,12 @@ func (to columnMapping) rel(r Rel) Rel {
 		c.Group = to.ids(c.Group)
 		for i := range c.Aggs {
 			c.Aggs[i].ID = to.id(c.Aggs[i].ID)
+		}
+		return c
+	case *Expand:
+		c.Labels = to.ids(c.Labels)
+		for i := range c.Keys {
+			c.Keys[i].ID = to.id(c.Keys[i].ID)
 		}
 		return c
 	case *Window:

@@ -45,6 +45,8 @@ func prune(r Rel, need ColumnSet) Rel {
 		c.Aggs = mapAggs(c.Aggs, pruneSubs)
 		c.Input = prune(r.Input, requiredColumns(c, newColumnSet(c.Group)))
 		return c.dropIfUnique()
+	case *Expand:
+		return withInput(r, prune(r.Input, requiredColumns(r, need)))
 	case *Sort:
 		return &Sort{prune(r.Input, requiredColumns(r, need)), mapKeys(r.Keys, pruneSubs)}
 	case *Window:

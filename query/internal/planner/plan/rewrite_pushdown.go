@@ -34,6 +34,9 @@ func push(ctx context.Context, r Rel, conds []*Expr, nullRejected ColumnSet) Rel
 	case *Join:
 		return r.push(ctx, conds, nullRejected)
 	case *Aggregate:
+		if sets, ok := r.Input.(*Expand); ok {
+			return r.pushThroughSets(ctx, sets, conds)
+		}
 		// Conditions on grouping columns can be tested before grouping. A scalar aggregate returns a row even for no
 		// input, so nothing passes it.
 		var aggregated ColumnSet
@@ -47,6 +50,8 @@ func push(ctx context.Context, r Rel, conds []*Expr, nullRejected ColumnSet) Rel
 			below, conds = splitConditions(conds, func(refs ColumnSet) bool { return !refs.Intersects(aggregated) })
 		}
 		return addFilter(&Aggregate{push(ctx, r.Input, below, nullRejected), r.Group, r.Aggs, r.One}, conds)
+	case *Expand: // in EXISTS, which needs no aggregate
+		return addFilter(withInput(r, push(ctx, r.Input, nil, nil)), conds)
 	case *Sort:
 		return &Sort{push(ctx, r.Input, conds, nullRejected), r.Keys}
 	case *Window:

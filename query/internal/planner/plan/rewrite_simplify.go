@@ -31,6 +31,8 @@ func (o *optimizer) simplifyOperator(r Rel) Rel {
 		return o.join(r)
 	case *Aggregate:
 		return o.aggregate(r)
+	case *Expand:
+		return r.simplify(o)
 	case *Sort:
 		in := o.simplify(r.Input)
 		keys := mapKeys(r.Keys, o.expr)

@@ -37,7 +37,7 @@ func (o *optimizer) unnest(r Rel, ordered bool) Rel {
 			keys, in = o.exposeOrder(in, ordered)
 		}
 		return o.restoreOrder(o.filterUnnested(in, Conjuncts(r.Cond)), in, keys)
-	case *Project, *Aggregate, *ProjectSet:
+	case *Project, *Aggregate, *Expand, *ProjectSet:
 		if !ownsSubquery(r) {
 			return rebuild(r, unnestInput, func(e *Expr) *Expr { return e })
 		}

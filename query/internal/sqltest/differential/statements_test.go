@@ -33,6 +33,7 @@ var queries = []string{
 	"select {columns} from {t} where {where} order by {order} {limit} {lock}",
 	"select {count(*), sum(v)|min(n), max(n)|max(v)|count(distinct k)} from {t} where {where}",
 	"select {p|k}, count(*), sum(v), max(s) from {t} group by 1",
+	"select p, k, count(*), {sum(v)|avg(v), max(s)|count(distinct v)} from {t} where {where} group by {rollup (p, k)|cube (p, k)|grouping sets (p, k, ())}",
 	"select distinct on (p) p, n from {t} order by p, n {asc|desc} {|limit 3}",
 	"select distinct {p|k} from {t} order by 1 {limit}",
 	"select exists (select from {t} where {where} and n + 0 = {n})",

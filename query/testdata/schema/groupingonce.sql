@@ -1,0 +1,120 @@
+-- Grouping sets read their input once, and compute each expression once for a row.
+create table go_sale (id int primary key, region text, kind text, amount int, price numeric, weight float8);
+insert into go_sale values (1, 'n', 'a', 1, 1.5, 0.5), (2, 'n', 'b', 2, 2.25, 1), (3, 's', 'a', 4, null, 2), (4, 's', 'b', 0, 4, null), (5, null, 'a', 16, 5, 4), (6, 's', 'b', null, 6, 8);
+create table go_log (n serial primary key, what text);
+create function go_note(what text, v int) returns int language plpgsql as $$ begin insert into go_log (what) values (what); return v; end $$;
+create function go_calls() returns text language plpgsql as $$ declare calls text := (select string_agg(what || '=' || n, ' ' order by what) from (select what, count(*) n from go_log group by what) c); begin delete from go_log; return calls; end $$;
+create sequence go_number;
+select kind, region, count(*), max(n) - min(n) < 6 from (select *, nextval('go_number') n from go_sale) s group by cube (kind, region) order by 1, 2, 3;
+select currval('go_number');
+select go_note('key', id % 2), sum(go_note('argument', amount)), count(*) filter (where go_note('filter', id) > 2) from go_sale where go_note('where', id) > 1
+  group by rollup (go_note('key', id % 2)), rollup (kind) order by 1, 2, 3;
+select go_calls();
+select kind, sum(go_note('argument', 16 / amount)) filter (where go_note('filter', amount) > 0) from go_sale group by grouping sets (kind, (), ()) order by 1, 2;
+select go_calls();
+select kind, string_agg(go_note('argument', id)::text, ',' order by go_note('order', -id)), count(distinct go_note('distinct', id % 3)) from go_sale group by rollup (kind) order by 1;
+select go_calls();
+select kind, go_note('result', count(*)::int) from go_sale group by rollup (kind) having go_note('having', count(*)::int) > 3 order by 1;
+select go_calls();
+select kind, sum(go_note('argument', id)) from go_sale group by kind, rollup (region) having kind = 'a' order by sum(go_note('argument', id)), 1;
+select go_calls();
+select go_note('key', id % 2), count(*) from go_sale group by go_note('key', id % 2), 1, go_note('key', id % 2) order by 1;
+select go_calls();
+select kind, 16 / min(amount) filter (where amount > 0), sum(16 / amount) filter (where amount <> 0) from go_sale group by cube (kind) order by 1;
+-- The aggregates that are combined from the finest groups, and then with one that is not.
+select region, kind, count(*), count(amount), sum(amount), avg(price), sum(weight), avg(weight), min(kind), max(price), bool_and(amount > 0), count(1)
+  from go_sale group by cube (region, kind) order by grouping(region, kind), 1, 2;
+select region, kind, count(*), count(amount), sum(amount), avg(price), sum(weight), avg(weight), min(kind), max(price), bool_and(amount > 0), bit_or(id)
+  from go_sale group by cube (region, kind) order by grouping(region, kind), 1, 2;
+select region, kind, amount, count(*), avg(id) from go_sale group by grouping sets (region, kind, amount, ()) order by grouping(region, kind, amount), 1, 2, 3;
+create function go_count(n int, v int) returns int language sql as 'select n + 1';
+create aggregate go_rows(int) (sfunc = go_count, stype = int, initcond = '0');
+select kind, go_rows(amount), array_agg(amount order by id), jsonb_agg(region order by id), percentile_disc(0.5) within group (order by amount), array_agg(distinct region)
+  from go_sale group by rollup (kind) order by 1;
+select kind, string_agg(id::text, '') from (select * from go_sale order by id desc) s group by rollup (kind) order by 1;
+-- The set () has a group without rows.
+select kind, count(*), count(1), sum(1), avg(amount), min(region), grouping(kind) from go_sale where id > 100 group by grouping sets (kind, (), ());
+select kind, count(*), go_rows(amount), array_agg(amount), string_agg('x', ','), count(distinct 1), json_agg(id) from go_sale where amount < 0 group by rollup (kind);
+select count(*), count(*) filter (where true), count(*) filter (where kind is null) from go_sale where false group by grouping sets ((), kind);
+select count(*) from go_sale where id = (select null::int) group by grouping sets (region, kind, ());
+select count(*) from go_sale where amount < 0 group by grouping sets (region, kind, ());
+select count(*) from go_sale where amount < 0 group by grouping sets (region, kind);
+select 1 from go_sale where amount < 0 group by grouping sets ((), ());
+select count(*) from go_sale group by grouping sets ((), ());
+select count(*) from go_sale where amount < 0 group by distinct grouping sets ((), ());
+select count(*) from go_sale where amount < 0 group by ();
+select exists (select from go_sale where amount < 0 group by rollup (kind)), exists (select from go_sale where amount < 0 group by grouping sets (kind, region));
+select count(*) from go_sale group by rollup (kind) having false;
+-- Conditions on groups.
+create view go_cube as select region, kind, grouping(region, kind) as level, sum(amount) as total from go_sale group by cube (region, kind);
+select * from go_cube where region = 's' order by level, kind;
+select * from go_cube where region is null order by level, kind;
+select * from go_cube where level = 3;
+select * from go_cube where level = 4;
+select * from go_cube where level = 0 and kind = 'a' and total > 1 order by region;
+select * from go_cube where coalesce(region, 'x') = 'x' and level > 1 order by kind;
+select * from go_cube where region = 'n' or kind = 'a' order by level, region, kind;
+select * from go_cube where kind in (select kind from go_sale where id = 2) order by level, region;
+select s.id, c.total from go_sale s left join go_cube c on c.region = s.region and c.kind is null order by 1;
+select kind, region, count(*) from go_sale group by kind, rollup (region) having kind > 'a' order by 1, 2;
+select amount, count(*) from go_sale group by amount, rollup (kind) having sum(amount) > 0 and 16 / amount > 4 order by 1;
+select distinct region from go_cube order by 1;
+select kind, count(*) from (select kind from go_sale group by grouping sets (kind, kind)) s group by kind order by 1;
+select id, count(*) from (select id from go_sale group by rollup (id)) s where id is null group by id;
+prepare go_level(int, text) as select * from go_cube where level = $1 and (region = $2 or $2 is null) order by region, kind;
+execute go_level(1, 'n');
+execute go_level(3, null);
+deallocate go_level;
+-- What the select list can use.
+select * from (select region, kind from go_sale) s group by rollup (region, kind) order by 1, 2;
+select s.*, count(*) from go_sale s where id < 3 group by id, rollup (kind) order by id, kind;
+select id, region from go_sale group by rollup (id);
+select id, region from go_sale group by grouping sets ((id, kind), (id)) having region = 'n' order by 1;
+select 1 as one, 'x' as two, count(*) + 1, 'x' from go_sale group by rollup (one, two) order by 1, 2;
+select s, count(*) from (select kind from go_sale) s group by rollup (s) order by 1;
+select kind, kind from go_sale group by 1, rollup (2);
+select distinct grouping(kind), count(*) filter (where id > 1) from go_sale group by rollup (kind) order by grouping(kind), count(*) filter (where id > 1);
+select distinct rank() over (order by sum(amount)) from go_sale group by rollup (kind) order by rank() over (order by sum(amount)) desc;
+select distinct on (grouping(region, kind)) region, kind, sum(amount) from go_sale group by cube (region, kind) order by grouping(region, kind), sum(amount) desc nulls last;
+select distinct on (count(*) filter (where id > 1)) kind from go_sale group by rollup (kind) order by count(*) filter (where id > 1);
+select kind, sum(sum(amount)) over (partition by grouping(kind)), lag(kind) over w from go_sale group by rollup (kind) window w as (order by kind) order by 1;
+select kind, generate_series(1, count(*) / 3) from go_sale group by rollup (kind) order by 1, 2;
+select generate_series(1, 2) n, kind, count(*) from go_sale group by cube (n, kind) order by 1, 2;
+select (select max(id) from go_sale o where o.kind = s.kind), sum((select count(*) from go_sale o where o.id < s.id)) from go_sale s group by rollup (kind) order by 1;
+select kind from go_sale group by rollup (kind) order by kind limit 1 offset 2;
+-- In subqueries, with columns of the outer row.
+select id, (select string_agg(concat(k, ':', n), ' ' order by k) from (select kind k, count(*) n from go_sale i where i.id > o.id + 2 group by rollup (kind)) s) from go_sale o order by 1;
+select o.id, s.* from go_sale o, lateral (select o.kind, i.region, sum(i.amount + o.id) from go_sale i where i.region = o.region group by rollup (o.kind, i.region)) s where o.id in (1, 5) order by 1, 2, 3;
+select o.id, s.* from go_sale o, lateral (select o.kind, count(*) from go_sale i where i.region = o.region group by o.kind, rollup (i.kind)) s where o.id in (1, 5) order by 1, 2, 3;
+select id from go_sale o where exists (select from go_sale i where i.amount > o.amount group by rollup (kind) having count(*) = 0) order by 1;
+select id from go_sale o where id in (select count(*) from go_sale i where i.kind = o.kind group by cube (region)) order by 1;
+select (select max(g) from (select grouping(a, b) g from (select 1 a, 2 b) v group by rollup (a, b)) s), (select max(g) from (select grouping(b, a) g from (select 1 a, 2 b) v group by a, rollup (b)) s);
+-- Views, changes, partitions, policies and cursors.
+create view go_renamed (parity, total) as select id % 2 as odd, sum(amount) from go_sale group by grouping sets ((odd, kind), rollup (odd));
+select * from go_renamed order by 1, 2;
+alter table go_sale rename column kind to sort;
+select * from go_cube where level = 2 order by kind;
+create table go_total (region text, total bigint, n bigint) partition by list (region);
+create table go_north partition of go_total for values in ('n');
+create table go_rest partition of go_total default;
+insert into go_total select region, sum(go_note('argument', amount)), count(*) from go_sale group by rollup (region);
+select go_calls();
+select region, sum(total), count(*) from go_total group by rollup (region) order by 1, 2;
+select region, n, sum(total) from go_total where n > 100 group by grouping sets (region, n, ());
+update go_total t set n = c.total from go_cube c where c.level = 3 and t.region = 'n' returning n;
+create role go_reader;
+grant usage on schema public to public;
+grant select on go_sale to go_reader;
+alter table go_sale enable row level security;
+create policy go_own on go_sale using (amount <> 0);
+set role go_reader;
+select region, sum(16 / amount) from go_sale group by rollup (region) having region is distinct from 'n' order by 1, 2;
+reset role;
+begin;
+declare go_cursor cursor for select region, sum(go_note('argument', id)) from go_sale group by rollup (region) order by 2;
+fetch 2 from go_cursor;
+fetch all from go_cursor;
+commit;
+select go_calls();
+drop table go_sale, go_total, go_log cascade;
+drop role go_reader;
