@@ -144,3 +144,12 @@ func TestRandomTriggers(t *testing.T) {
 		return random.Triggers(t, seed, 25, ask, func(sql string) ([][]value.Value, error) { return rowsOf(t, s, sql) })
 	})
 }
+
+// A volatile function gets the same calls as on PostgreSQL, in each clause of a statement.
+func TestRandomCalls(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
+	compared(t, 100, func(_, seed uint64, s *query.Session, ask random.Ask) random.Counts {
+		return random.Calls(t, seed, 150, ask, func(sql string) ([][]value.Value, error) { return rowsOf(t, s, sql) })
+	})
+}

@@ -193,12 +193,19 @@ type comparison struct {
 	findDifference func(s *Schema, list []*Statement) *difference
 }
 
-// script returns the SQL to run for a statement. A change is read back and rolled back.
-func (s *Statement) script() []string {
-	if s.readBack == "" {
-		return []string{s.String()}
+// scriptOf returns the SQL to run for a statement. Its changes and its calls are read back and rolled back.
+func (s *Schema) scriptOf(st *Statement) []string {
+	script := []string{st.String()}
+	if st.readBack != "" {
+		script = append(script, st.readBack)
 	}
-	return []string{"begin", s.String(), s.readBack, "rollback"}
+	if s.logsCalls {
+		script = append(script, readLog)
+	}
+	if len(script) == 1 {
+		return script
+	}
+	return slices.Concat([]string{"begin"}, script, []string{"rollback"})
 }
 
 // compareWithPostgreSQL loads a schema into PhantomDB and PostgreSQL, and runs the statements on both. It rolls back their
@@ -207,15 +214,15 @@ func (c *comparison) compareWithPostgreSQL(s *Schema, list []*Statement) *differ
 	c.t.Helper()
 	var script []string
 	for _, st := range list {
-		script = append(script, st.script()...)
+		script = append(script, s.scriptOf(st)...)
 	}
 	answers := c.ask.after(c.t, withoutShardClauses(c.t, s.Script()), script)
 	c.loadSchema(s)
 	for _, st := range list {
 		d := &difference{schema: s, statement: st}
-		answer := answers[:len(st.script())]
+		answer := answers[:len(s.scriptOf(st))]
 		answers = answers[len(answer):]
-		if st.readBack == "" {
+		if len(answer) == 1 {
 			rows, err := c.runRecovered(st.String())
 			if c.countAndCompare(d, rows, err, answer[0], st.ordered()) {
 				return d
@@ -223,18 +230,32 @@ func (c *comparison) compareWithPostgreSQL(s *Schema, list []*Statement) *differ
 			continue
 		}
 		c.mustRun("begin")
-		rows, err := c.runRecovered(st.String())
-		differs := c.countAndCompare(d, rows, err, answer[1], false)
-		if !differs && err == nil && answer[1].Error == "" {
-			rows, err = c.runRecovered(st.readBack)
-			differs = c.countAndCompare(d, rows, err, answer[2], true)
-		}
+		differs := c.compareEffects(d, answer[1:len(answer)-1])
 		c.mustRun("rollback")
 		if differs {
 			return d
 		}
 	}
 	return nil
+}
+
+// compareEffects runs the statement of d, and reports whether its result, its changes or its calls differ from want.
+func (c *comparison) compareEffects(d *difference, want []corpus.Answer) bool {
+	st := d.statement
+	rows, err := c.runRecovered(st.String())
+	if c.countAndCompare(d, rows, err, want[0], st.ordered()) {
+		return true
+	}
+	if err != nil || want[0].Error != "" {
+		return false
+	}
+	if st.readBack != "" {
+		rows, err = c.runRecovered(st.readBack)
+		if differs := c.countAndCompare(d, rows, err, want[1], true); differs || err != nil {
+			return differs
+		}
+	}
+	return d.schema.logsCalls && c.compareCalls(d, want[len(want)-1])
 }
 
 // loadSchema creates the schema's tables in PhantomDB, in place of those of the last schema. It does nothing if s is loaded
@@ -246,6 +267,9 @@ func (c *comparison) loadSchema(s *Schema) {
 	there := tableNames // all tables that an earlier comparison may have left
 	if c.loaded != nil {
 		there = c.loaded.names()
+	}
+	if s.logsCalls {
+		c.mustRun("drop table if exists call_log")
 	}
 	for _, name := range there {
 		c.mustRun("drop table if exists " + name + " cascade")

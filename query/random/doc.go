@@ -9,6 +9,8 @@
 //
 // [CompareInherited] needs a server with inheritance, which package memory lacks.
 //
+// [Calls] also compares how often, and with which arguments, the statements call a volatile function.
+//
 // [RowsRead] also compares how many rows both servers read, for tables with indexes and the statements of an application.
 //
 // # What is compared

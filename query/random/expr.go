@@ -34,7 +34,7 @@ var exprForms = map[value.Kind][]string{
 		"({x} is distinct from {x})", "({x} is not distinct from {x})", "({x} between {x} and {x})", "({x} not between {x} and {x})", "({x} between symmetric {x} and {x})",
 		"({x} in ({x}, {l}, {x}))", "({x} not in ({x}, {x}))", "({x} in ({l}, null))", "({t} like '%a_')", "({t} not like {t})", "({t} ilike 'B%')", "starts_with({t}, {t})", "(null = {x})",
 		"({x} = any (array[{x}, {l}]))", "({x} <> all (array[{x}, {x}]))", "({i4} = any (array[{i4}, {k}] || {i4}))", "({d} <> all (array[{d}] || array[{d}]))", "({t} ~ '^[ab].')", "({t} !~* 'B$')",
-		"({i4} = any (array[]::int[]))", "({t} <> all (array[]::text[]))",
+		"(({s}, {s}) overlaps ({s}, {s}))", "({i4} = any (array[]::int[]))", "({t} <> all (array[]::text[]))",
 	},
 	value.Date:        {"({d} + {i2})", "({d} - {k})", "({s})::date", "make_date(2000 + {k}, {k}, {k})", "({i2} + {d})"},
 	value.Timestamp:   {"({d} + {v})", "({s} + {v})", "({s} - {v})", "date_trunc('month', ({s})::timestamp)", "({d})::timestamp", "({v} + {d})"},
@@ -87,6 +87,7 @@ type generator struct {
 	queriesLeft int
 	// paddedColumns has the column with trailing blanks of each table in FROM.
 	paddedColumns map[*node]*node
+	sites         callSites
 }
 
 // pick returns a random element of list.
@@ -101,11 +102,27 @@ func (g *generator) expr(s *scope, k value.Kind, depth int) *node {
 		}
 		k = pick(g.Rand, kinds)
 	}
+	if g.sites.rule != noCalls && depth > 0 && g.IntN(3) == 0 {
+		if n := g.loggedOperation(s, k); n != nil {
+			return n
+		}
+	}
+	if g.sites.counts() && g.IntN(3) == 0 {
+		return g.logged(k, g.operation(s, k, depth))
+	}
+	return g.operation(s, k, depth)
+}
+
+// operation generates a leaf, a subquery or an operator for expr.
+func (g *generator) operation(s *scope, k value.Kind, depth int) *node {
 	if depth <= 0 || g.IntN(4) == 0 {
 		return g.leaf(s, k)
 	}
+	if !g.schema.edge && k == value.Bool && g.IntN(8) == 0 {
+		return g.rowComparison(s, depth-1)
+	}
 	if !g.schema.edge && g.queriesLeft > 0 && g.IntN(8) == 0 {
-		return g.subquery(s, k, depth-1)
+		return g.within(planned, func() *node { return g.subquery(s, k, depth-1) })
 	}
 	all := exprForms[k]
 	switch {
@@ -117,9 +134,25 @@ func (g *generator) expr(s *scope, k value.Kind, depth int) *node {
 	return g.fillTemplate(s, k, pick(g.Rand, all), depth-1)
 }
 
+// rowComparison generates a comparison of two rows. An inequality always computes its first pair, and the others as far as it needs them.
+func (g *generator) rowComparison(s *scope, depth int) *node {
+	operator := pick(g.Rand, []string{"<", "<=", ">", ">=", "=", "<>", "is distinct from"})
+	var sides [2][]*node
+	for i := range 2 + g.IntN(2) {
+		k := g.availableKind(s)
+		isComputed := i == 0 && slices.Contains([]string{"<", "<=", ">", ">="}, operator)
+		for side := range sides {
+			sides[side] = append(sides[side], g.inClause("row", ruleIf(isComputed), func() *node { return g.expr(s, k, depth) }))
+		}
+	}
+	return expr(value.Bool, "((@) "+operator+" (@))", list(", ", len(sides[0]), sides[0]...), list(", ", len(sides[1]), sides[1]...))
+}
+
 // fillTemplate returns an expression of kind k from a template (see exprForms). It replaces each placeholder by a
 // random literal, operator or expression of at most depth levels.
 func (g *generator) fillTemplate(s *scope, k value.Kind, text string, depth int) *node {
+	defer g.restoreSites(g.sites)
+	g.sites.rule = min(g.sites.rule, ruleOfOperands(text))
 	likely := g.availableKind(s)
 	n := &node{kind: nodeKind(k)}
 	for {

@@ -9,13 +9,21 @@ import (
 )
 
 // from generates a FROM clause, and returns the scope that it creates.
-func (g *generator) from(s *scope) (*node, *scope) {
+func (g *generator) from(s *scope) (*node, *scope) { return g.filteredFrom(s, true) }
+
+// filteredFrom is from for a query that has conditions, or with isFiltered false has none.
+func (g *generator) filteredFrom(s *scope, isFiltered bool) (*node, *scope) {
+	form := g.IntN(8)
+	isSingle := form < 4
+	defer g.restoreSites(g.sites)
+	g.sites.rule = min(g.sites.rule, ruleIf(isSingle))
 	in := &scope{outer: s.outer, with: s.with}
-	first, own := g.tableSource(s)
+	first, own := g.tableSource(s, isFiltered)
 	in.columns = own
-	switch g.IntN(8) {
-	case 0, 1, 2, 3:
+	if isSingle {
 		return first, in
+	}
+	switch form {
 	case 4:
 		if n, merged := g.joinUsing(in); n != nil {
 			return n, merged
@@ -26,14 +34,15 @@ func (g *generator) from(s *scope) (*node, *scope) {
 			q := g.query(&scope{with: s.with, outer: slices.Concat(s.outer, own)}, of)
 			in.columns = append(in.columns, derivedColumns(name, of)...)
 			join := pick(g.Rand, []string{"@ cross join lateral (@) " + name, "@ left join lateral (@) " + name, "@, lateral (@) " + name})
+			join += " (" + strings.Join(columnNames(len(of)), ", ") + ")"
 			if strings.Contains(join, "left") {
 				join += " on true"
 			}
-			return &node{kind: from, text: join + " (" + strings.Join(columnNames(len(of)), ", ") + ")", kids: []*node{first, q}}, in
+			return &node{kind: from, text: join, kids: []*node{first, q}}, in
 		}
 	}
 	if g.queriesLeft > 0 && g.IntN(12) == 0 { // LATERAL inside a join, with a reference outside that join
-		next, more := g.tableSource(s)
+		next, more := g.tableSource(s, true)
 		name, of := g.newAlias(), g.randomKinds(2)
 		q := g.query(&scope{with: s.with, outer: slices.Concat(s.outer, own, more)}, of)
 		in.columns = slices.Concat(own, more, derivedColumns(name, of))
@@ -42,7 +51,7 @@ func (g *generator) from(s *scope) (*node, *scope) {
 		return &node{kind: from, text: strings.Replace(text, "#", name, 1) + end, kids: []*node{first, next, q}}, in
 	}
 	for range 1 + g.IntN(2) {
-		next, own := g.tableSource(s)
+		next, own := g.tableSource(s, true)
 		both := &scope{columns: slices.Concat(in.columns, own), outer: s.outer, with: s.with}
 		switch kind := pick(g.Rand, []string{" join ", " left join ", " right join ", " full join ", " cross join "}); kind {
 		case " cross join ":
@@ -77,23 +86,29 @@ func (g *generator) columnsEqual(left, right []rowExpr) *node {
 	return nil
 }
 
-// tableSource generates an item of FROM: a table, a CTE, a subquery or generate_series. It returns its columns.
-func (g *generator) tableSource(s *scope) (*node, []rowExpr) {
+// tableSource generates an item of FROM: a table, a CTE, a subquery or generate_series. It returns its columns. isFiltered says that
+// conditions may refer to them.
+func (g *generator) tableSource(s *scope, isFiltered bool) (*node, []rowExpr) {
 	name := g.newAlias()
 	if len(s.with) > 0 && g.IntN(2) == 0 {
 		r := pick(g.Rand, s.with)
-		return &node{kind: from, text: r.name + " " + name, leaf: true}, derivedColumns(name, r.kinds)
+		return &node{kind: from, text: r.name + " " + name, leaf: true, isFence: r.isMaterialized}, derivedColumns(name, r.kinds)
 	}
-	if g.queriesLeft > 0 && g.IntN(6) == 0 {
-		of := g.randomKinds(3)
+	if g.queriesLeft > 0 && g.IntN(5) == 0 {
+		of, isFence := g.randomKinds(3), g.IntN(3) == 0
 		text := "(@) " + name + " (" + strings.Join(columnNames(len(of)), ", ") + ")"
-		return &node{kind: from, text: text, kids: []*node{g.query(s.derivedTableScope(), of)}}, derivedColumns(name, of)
+		clause := "from"
+		if isFence {
+			text, clause = "(select * from "+text+" offset 0) "+name, "fence"
+		}
+		q := g.inClause(clause, min(allOrNone, ruleIf(isFence || !isFiltered)), func() *node { return g.query(s.derivedTableScope(), of) })
+		return &node{kind: from, text: text, kids: []*node{q}, isFence: isFence}, derivedColumns(name, of)
 	}
 	if g.IntN(12) == 0 {
-		return &node{kind: from, text: "generate_series(" + strconv.Itoa(g.IntN(3)) + ", 3) " + name + " (c1)", leaf: true}, derivedColumns(name, []value.Kind{value.Int4})
+		return &node{kind: from, text: "generate_series(" + strconv.Itoa(g.IntN(3)) + ", 3) " + name + " (c1)", leaf: true, isFence: true}, derivedColumns(name, []value.Kind{value.Int4})
 	}
 	t := &g.schema.tables[g.IntN(len(g.schema.tables))]
-	n := &node{kind: from, text: t.name + " " + name, leaf: true}
+	n := &node{kind: from, text: t.name + " " + name, leaf: true, isFence: true}
 	if len(t.children) > 0 && g.IntN(6) == 0 {
 		n.text = "only " + n.text
 	}

@@ -29,6 +29,8 @@ type node struct {
 	optional bool
 	// leaf marks a node that has no simpler form, and column a column reference.
 	leaf, column bool
+	// isFence marks an item of FROM that no condition enters: a table, a function, or a query with OFFSET 0 or MATERIALIZED.
+	isFence bool
 }
 
 // fragment returns a node that is not an expression. text has a @ for each child.

@@ -40,6 +40,8 @@ type Schema struct {
 	edge bool
 	// inherited says that tables may have children.
 	inherited bool
+	// logsCalls says that statements call the function note: see Calls.
+	logsCalls bool
 }
 
 var tableNames = []string{"p", "q", "r", "s"}
@@ -256,6 +258,9 @@ func (s *Schema) Script() (list []string) {
 		}
 		list = slices.Concat(list, insertScript(t.name, t.rows), t.childScript())
 	}
+	if s.logsCalls {
+		list = append(list, logScript()...)
+	}
 	return list
 }
 
@@ -283,7 +288,7 @@ func (s *Schema) names() (list []string) {
 // when yield returns false.
 func (s *Schema) eachReduction(yield func(*Schema) bool) {
 	with := func(i int, t ...table) bool {
-		return yield(&Schema{tables: slices.Concat(s.tables[:i], t, s.tables[i+1:]), edge: s.edge, inherited: s.inherited})
+		return yield(&Schema{tables: slices.Concat(s.tables[:i], t, s.tables[i+1:]), edge: s.edge, inherited: s.inherited, logsCalls: s.logsCalls})
 	}
 	for i, t := range s.tables {
 		if !with(i) || !t.eachChildReduction(func(less table) bool { return with(i, less) }) {

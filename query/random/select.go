@@ -23,12 +23,17 @@ type scope struct {
 	columns []rowExpr // of the current query
 	outer   []rowExpr // of the outer queries
 	with    []relation
+	// aggregated are the rows of the groups, if an aggregate with calls is allowed. allowsWindows says the same of a window function.
+	aggregated    *scope
+	allowsWindows bool
 }
 
 // A relation is a common table expression.
 type relation struct {
 	name  string
 	kinds []value.Kind
+	// isClosed says that it refers to no outer row.
+	isClosed, isMaterialized bool
 }
 
 // columnsOfKind returns the columns of kind k, of the current query and of outer queries.
@@ -81,38 +86,55 @@ func (g *generator) randomKinds(n int) []value.Kind {
 func (g *generator) query(s *scope, of []value.Kind) *node {
 	g.queriesLeft--
 	with := fragment("")
-	if g.queriesLeft > 0 && g.IntN(8) == 0 {
-		r := relation{g.newAlias(), g.randomKinds(3)}
-		with = optionalClause("with "+r.name+" ("+strings.Join(columnNames(len(r.kinds)), ", ")+") as (@) ", g.query(s, r.kinds))
-		c := *s
-		c.with = append(slices.Clone(s.with), r)
-		s = &c
+	if g.queriesLeft > 0 && g.IntN(6) == 0 {
+		with, s = g.withQuery(s)
 	}
+	isSorted, limit := g.IntN(3) == 0, ""
+	if isSorted {
+		limit = pick(g.Rand, []string{"", "", "", "", " limit 2", " limit 1", " limit 3 offset 1", " offset 2", " limit 0"})
+	}
+	defer g.restoreSites(g.sites)
+	g.sites.rule = min(g.sites.rule, ruleIf(limit == ""))
 	var body *node
 	var rows *scope // what ORDER BY can refer to besides the result, nil for nothing
 	switch {
 	case g.queriesLeft > 1 && g.IntN(7) == 0:
 		name := pick(g.Rand, []string{"union", "union", "union all", "union all", "intersect", "except", "intersect all", "except all"})
-		body = fragment("(@) "+name+" (@)", g.query(s, of), g.query(s, of))
+		side := func() *node { return g.query(s, of) }
+		body = fragment("(@) "+name+" (@)", g.within(allOrNone, side), g.within(allOrNone, side))
 	case g.IntN(20) == 0:
 		rows := list(", ", 1)
 		for range 1 + g.IntN(4) {
-			rows.kids = append(rows.kids, fragment("(@)", g.exprs(&scope{outer: s.outer, with: s.with}, of, 1)))
+			rows.kids = append(rows.kids, fragment("(@)", g.clauseExprs("values", &scope{outer: s.outer, with: s.with}, of, 1)))
 		}
 		body = fragment("values @", rows)
 	default:
 		body, rows = g.selectQuery(s, of)
 	}
 	order := fragment("")
-	if g.IntN(3) == 0 {
+	if isSorted {
 		first := fragment("")
 		if rows != nil && len(rows.columns) > 0 && g.IntN(4) == 0 {
-			first = optionalClause("@, ", g.fillTemplate(rows, value.Bool, "({x} {c} {x})", 0))
+			first = optionalClause("@, ", g.inClause("order", always, func() *node { return g.fillTemplate(rows, value.Bool, "({x} {c} {x})", 0) }))
 		}
-		limit := optionalClause(pick(g.Rand, []string{"", "", "", "", " limit 2", " limit 1", " limit 3 offset 1", " offset 2", " limit 0"}))
-		order = optionalClause(" order by @"+g.totalOrder(len(of))+"@", first, limit)
+		order = optionalClause(" order by @"+g.totalOrder(len(of))+"@", first, optionalClause(limit))
 	}
 	return &node{kind: query, text: "@@@", kids: []*node{with, body, order}}
+}
+
+// withQuery generates a WITH clause, and returns the scope that can read its query.
+func (g *generator) withQuery(s *scope) (*node, *scope) {
+	option := pick(g.Rand, []string{"", "", "materialized ", "not materialized "})
+	r := relation{name: g.newAlias(), kinds: g.randomKinds(3), isClosed: len(s.outer) == 0 || g.IntN(2) == 0, isMaterialized: option == "materialized "}
+	var body *node
+	if r.isClosed {
+		body = g.closedQuery(s, r.kinds, "with")
+	} else {
+		body = g.within(planned, func() *node { return g.query(s, r.kinds) })
+	}
+	in := *s
+	in.with = append(slices.Clone(s.with), r)
+	return optionalClause("with "+r.name+" ("+strings.Join(columnNames(len(r.kinds)), ", ")+") as "+option+"(@) ", body), &in
 }
 
 // columnNames returns c1 to cn.
@@ -142,24 +164,41 @@ func (g *generator) exprs(s *scope, of []value.Kind, depth int) *node {
 	return l
 }
 
+// clauseExprs is exprs for a clause that computes each of them for each of its rows.
+func (g *generator) clauseExprs(clause string, s *scope, of []value.Kind, depth int) *node {
+	return g.inClause(clause, always, func() *node { return g.exprs(s, of, depth) })
+}
+
 // selectQuery generates a SELECT, and returns the scope that its ORDER BY can refer to besides the result.
 func (g *generator) selectQuery(s *scope, of []value.Kind) (*node, *scope) {
-	tables, in := g.from(s)
-	where := g.where(in)
+	isFiltered := !g.sites.counts() || g.IntN(3) > 0
+	isGrouped := g.IntN(3) == 0
+	hasHaving := isGrouped && isFiltered && g.IntN(3) == 0
+	outside := g.sites
+	g.sites.rule = min(g.sites.rule, ruleIf(!hasHaving)) // which may move to WHERE
+	tables, in := g.filteredFrom(s, isFiltered)
+	where := fragment("")
+	if isFiltered {
+		where = g.inClause("where", ruleIf(tables.isFence), func() *node { return g.where(in) })
+	}
 	distinct := fragment("")
 	if g.IntN(6) == 0 {
 		distinct = optionalClause("distinct ")
 	}
 	group, having := fragment(""), fragment("")
-	if g.IntN(3) == 0 {
-		if group, in = g.groupBy(in); g.IntN(3) == 0 {
-			having = optionalClause(" having @", g.expr(in, value.Bool, 2))
-		}
+	if isGrouped {
+		group, in = g.groupBy(in, tables.isFence && where.text == "")
 	}
+	g.sites = outside
+	if hasHaving {
+		having = optionalClause(" having @", g.inClause("having", always, func() *node { return g.expr(in, value.Bool, 2) }))
+	}
+	in.allowsWindows = !isGrouped
 	if g.IntN(5) == 0 {
 		in = g.addWindowFunctions(in)
+		in.allowsWindows = false // they cannot be nested
 	}
-	n := fragment("select @@ from @@@@", distinct, g.exprs(in, of, 2), tables, where, group, having)
+	n := fragment("select @@ from @@@@", distinct, g.clauseExprs("select", in, of, 2), tables, where, group, having)
 	if distinct.text != "" {
 		in = nil
 	}
@@ -175,6 +214,8 @@ func (g *generator) where(s *scope) *node {
 	case 1, 2:
 		return optionalClause(" where @", g.expr(s, value.Bool, 3))
 	}
+	defer g.restoreSites(g.sites)
+	g.sites.rule = min(g.sites.rule, planned)
 	all := list(" and ", 1)
 	for range 1 + g.IntN(2) {
 		if len(s.columns) == 0 {
@@ -197,8 +238,15 @@ func (g *generator) where(s *scope) *node {
 	return optionalClause(" where @", all)
 }
 
-// groupBy generates a GROUP BY clause and aggregates, and returns the scope of the grouped rows.
-func (g *generator) groupBy(s *scope) (*node, *scope) {
+// groupBy generates a GROUP BY clause and aggregates, and returns the scope of the grouped rows. isUnfiltered says that no condition
+// restricts the columns of s.
+func (g *generator) groupBy(s *scope, isUnfiltered bool) (*node, *scope) {
+	outside := g.sites
+	defer g.restoreSites(outside)
+	g.sites.rule = noCalls // the select list can repeat what is generated here
+	hasSets := g.IntN(3) == 0
+	isRollup := g.IntN(2) == 0
+	var setItems []*node
 	after := &scope{outer: s.outer, with: s.with}
 	by := list(", ", 1)
 	key, determined := g.groupByKey(s)
@@ -206,7 +254,7 @@ func (g *generator) groupBy(s *scope) (*node, *scope) {
 		by.kids = append(by.kids, c.node)
 	}
 	after.columns = slices.Concat(key, determined)
-	for range g.IntN(3) {
+	for range g.IntN(3) + map[bool]int{true: 1}[hasSets] {
 		if len(s.columns) == 0 {
 			break
 		}
@@ -217,16 +265,35 @@ func (g *generator) groupBy(s *scope) (*node, *scope) {
 				c = rowExpr{node: expr(c.kind, text, c.node), kind: c.kind}
 			}
 		}
-		if !g.schema.edge && g.queriesLeft > 0 && g.IntN(8) == 0 {
+		switch {
+		case outside.counts() && g.IntN(3) == 0: // one call, however often it is repeated
+			g.sites = outside
+			c = rowExpr{node: g.inClause("group", always, func() *node { return g.logged(c.kind, c.node) }), kind: c.kind}
+			g.sites.rule = noCalls
+		case hasSets && !isUnfiltered:
+			// PostgreSQL 15 takes a column that a condition fixes for constant, and does not sort by it, although the sets make it null.
+			c = rowExpr{node: expr(c.kind, "coalesce(@)", c.node), kind: c.kind}
+		case !hasSets && !g.schema.edge && g.queriesLeft > 0 && g.IntN(8) == 0:
 			c = rowExpr{node: g.subquery(s, c.kind, 1), kind: c.kind}
 		}
-		by.kids = append(by.kids, c.node)
+		if hasSets {
+			setItems = append(setItems, c.node)
+		} else {
+			by.kids = append(by.kids, c.node)
+		}
 		after.columns = append(after.columns, c)
+	}
+	if setItems != nil {
+		by.kids = append(by.kids, g.groupingSets(setItems, isRollup))
+		after.columns = append(after.columns, rowExpr{node: expr(value.Int4, "grouping(@)", list(", ", 1, setItems...)), kind: value.Int4})
 	}
 	for i := range after.columns {
 		after.columns[i].source = nil
 	}
 	args := &scope{columns: s.columns, with: s.with}
+	if outside.counts() && (!hasSets || isRollup) { // PostgreSQL computes the arguments again for each further order that it sorts by
+		after.aggregated = args
+	}
 	for range 1 + g.IntN(3) {
 		c := g.aggregate(args)
 		if len(s.columns) > 0 && g.IntN(8) == 0 { // in a subquery the aggregate still belongs to the outer query
@@ -240,7 +307,25 @@ func (g *generator) groupBy(s *scope) (*node, *scope) {
 	if len(by.kids) == 0 {
 		return fragment(""), after
 	}
-	return optionalClause(" group by @", by), after
+	return optionalClause(" group by "+pick(g.Rand, []string{"", "", "", "distinct "})+"@", by), after
+}
+
+// groupingSets generates grouping sets in which each of the items occurs.
+func (g *generator) groupingSets(items []*node, isRollup bool) *node {
+	if isRollup {
+		return fragment("rollup (@)", list(", ", 1, items...))
+	}
+	if g.IntN(2) == 0 {
+		return fragment("cube (@)", list(", ", 1, items...))
+	}
+	sets := list(", ", 1)
+	for _, item := range items {
+		sets.kids = append(sets.kids, fragment("(@)", list(", ", 1, item, pick(g.Rand, items))))
+	}
+	for range g.IntN(3) {
+		sets.kids = append(sets.kids, pick(g.Rand, []*node{fragment("()"), fragment("rollup (@)", pick(g.Rand, items))}))
+	}
+	return fragment("grouping sets (@)", sets)
 }
 
 // aggregate generates a call of an aggregate function.
@@ -256,6 +341,7 @@ func (g *generator) aggregate(s *scope) rowExpr {
 	if c.kind != value.Float8 && g.IntN(3) == 0 {
 		arg = expr(c.kind, "coalesce(@, @)", c.node, g.expr(s, c.kind, 1))
 	}
+	arg = g.logged(c.kind, arg)
 	distinct := pick(g.Rand, []string{"", "", "distinct "})
 	k, text := value.Int8, "count("+distinct+"@)"
 	switch g.IntN(6) {
@@ -285,7 +371,7 @@ func (g *generator) aggregate(s *scope) rowExpr {
 			k, text = value.Text, "string_agg("+c.node.text+", ',' order by "+c.node.text+")" // ordering by another column would be nondeterministic
 		}
 	case 4, 5:
-		if supportsMinMax(c.kind) {
+		if supportsMinMax(c.kind) && !g.schema.logsCalls { // with an index, these read only some rows
 			k, text = c.kind, pick(g.Rand, []string{"min(@)", "max(@)"})
 		}
 	}
@@ -293,7 +379,7 @@ func (g *generator) aggregate(s *scope) rowExpr {
 	if strings.Contains(text, "@") {
 		n.kids = []*node{arg}
 	}
-	if g.IntN(5) == 0 && !strings.HasPrefix(text, "round") {
+	if g.IntN(3) == 0 && !strings.HasPrefix(text, "round") {
 		n.text += "@"
 		n.kids = append(n.kids, optionalClause(" filter (where @)", g.expr(s, value.Bool, 1)))
 	}
@@ -308,7 +394,11 @@ func (g *generator) subquery(s *scope, k value.Kind, depth int) *node {
 	in := s.subqueryScope()
 	if k == value.Bool {
 		of := []value.Kind{g.availableKind(s)}
-		switch g.IntN(6) {
+		switch g.IntN(8) {
+		case 6, 7:
+			of = append(of, g.availableKind(s))
+			operands := g.exprs(s, of, depth)
+			return expr(k, "((@) "+pick(g.Rand, []string{"in", "in", "not in", "not in", "= any", "<> all", "< any", ">= all"})+" (@))", operands, g.query(in, of))
 		case 0:
 			return expr(k, "exists (@)", g.query(in, g.randomKinds(2)))
 		case 1:

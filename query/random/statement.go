@@ -26,7 +26,9 @@ func (s *Statement) ordered() bool { return s.root.kind == query && s.root.kids[
 // newStatement generates a statement for the schema.
 func (s *Schema) newStatement(r *rand.Rand) *Statement {
 	g := &generator{Rand: r, schema: s, queriesLeft: 4, typeErrorIn: -1}
-	if r.IntN(15) == 0 {
+	if s.logsCalls {
+		g.sites.rule, g.queriesLeft = always, 6
+	} else if r.IntN(15) == 0 {
 		g.typeErrorIn = 1 + r.IntN(10)
 	}
 	if s.edge {
@@ -39,7 +41,7 @@ func (s *Schema) newStatement(r *rand.Rand) *Statement {
 	if r.IntN(6) == 0 {
 		return g.dml()
 	}
-	if r.IntN(12) == 0 {
+	if !s.logsCalls && r.IntN(12) == 0 {
 		return g.selectStar()
 	}
 	return &Statement{root: g.query(&scope{}, g.randomKinds(4))}
@@ -122,13 +124,14 @@ func (g *generator) dml() *Statement {
 	// undefined which of several matching rows counts.
 	with, both := fragment(""), in
 	if g.IntN(4) == 0 {
+		g.sites.rule = min(g.sites.rule, planned)
 		tables, more := g.from(&scope{})
 		with, both = optionalClause("@", tables), &scope{columns: slices.Concat(in.columns, more.columns)}
 	}
-	where := g.where(both)
+	where := g.inClause("where", always, func() *node { return g.where(both) })
 	returning := fragment("")
 	if g.IntN(3) == 0 {
-		returning = optionalClause(" returning @", g.exprs(&scope{columns: in.columns}, g.randomKinds(2), 1))
+		returning = optionalClause(" returning @", g.clauseExprs("returning", &scope{columns: in.columns}, g.randomKinds(2), 1))
 	}
 	switch g.IntN(3) {
 	case 0:
@@ -140,15 +143,15 @@ func (g *generator) dml() *Statement {
 		}
 		rows, conflict := g.query(&scope{}, of), fragment("")
 		if t.key != nil && g.IntN(2) == 0 { // with several rows the result would depend on their order
-			rows = fragment("values (@)", g.exprs(&scope{}, of, 0))
-			conflict = g.onConflict(t, in)
+			rows = fragment("values (@)", g.clauseExprs("values", &scope{}, of, 0))
+			conflict = g.inClause("conflict", always, func() *node { return g.onConflict(t, in) })
 		}
 		st.root = fragment("insert into "+t.name+" ("+strings.Join(into, ", ")+") @@@", rows, conflict, returning)
 	case 1:
 		set := list(", ", 1)
 		for _, i := range g.Perm(len(t.columns))[:1+g.IntN(min(2, len(t.columns)))] {
 			c := &t.columns[i]
-			set.kids = append(set.kids, fragment(c.name+" = @", g.expr(in, c.kind, 2)))
+			set.kids = append(set.kids, fragment(c.name+" = @", g.clauseExprs("set", in, []value.Kind{c.kind}, 2)))
 		}
 		if with.text != "" {
 			with.text = " from @"

@@ -9,6 +9,8 @@ import (
 
 // addWindowFunctions returns a copy of a scope with one or two window functions as further columns.
 func (g *generator) addWindowFunctions(s *scope) *scope {
+	defer g.restoreSites(g.sites)
+	g.sites.rule = noCalls // the select list can repeat them
 	c := *s
 	c.columns = slices.Clone(s.columns)
 	for range 1 + g.IntN(2) {
