@@ -37,6 +37,8 @@ func (c *compiler) accessPath(s *plan.Scan, cond *plan.Expr) (_ *accessPath, err
 	if a.keyRanges, err = c.keyRanges(t, plan.RangesOf(s, t.Key, conds, c.isFixed), &layout{}); err != nil {
 		return nil, err
 	}
+	needsNoRow := func(x *plan.Expr) bool { return !plan.ExprColumns(x).Intersects(plan.OutputSet(s)) }
+	a.isGuarded = guardsKeys(conds, needsNoRow)
 	if len(a.Values) == 0 {
 		a.allBuckets = sync.OnceValue(func() []span {
 			list := make([]span, t.Group.Buckets)
@@ -52,6 +54,7 @@ func (c *compiler) accessPath(s *plan.Scan, cond *plan.Expr) (_ *accessPath, err
 	}
 	if x, keys := plan.UniqueKeysOf(s, conds, c.isFixed); x != nil {
 		index, err := c.keyRanges(t.EntriesOf(x), keys, &layout{})
+		index.isGuarded = a.isGuarded
 		a.index = &index
 		return a, err
 	}
@@ -95,10 +98,11 @@ func (a *accessPath) spans(r *run, buffer []span) ([]span, error) {
 func (k *keyRanges) spans(r *run, buffer []span) ([]span, error) {
 	b := spanBuilder{keyRanges: k, r: r, located: buffer}
 	if err := b.add(&oneRow, batch.All(1)); err != nil {
-		if len(k.Ranges) == 1 {
+		isKept := slices.ContainsFunc(r.input.failures, func(kept error) bool { return errors.Is(err, kept) })
+		if (len(k.Ranges) == 1 && !k.isGuarded && !isKept) || !isDataError(err) {
 			return nil, err
 		}
-		b.addAll() // the filter reports the error if a row gets to that branch of its OR
+		b.addAll() // the filter reports the error if a row gets past the guard, or to that branch of its OR
 	}
 	return b.finish()
 }

@@ -38,7 +38,10 @@ func (g *gatherIter) prepareInputs(r *run, in *Input) (fits bool, err error) {
 			break
 		}
 	}
-	if errors.Is(err, errTooLarge) {
+	// After an error in the data the fragment runs here with its inputs, and so reads these only if it has a row for them.
+	retries := err != nil && !in.isRetry && isDataError(err) && plan.CallsBelow(o.Gather)&plan.ChangesSession == 0
+	if errors.Is(err, errTooLarge) || retries {
+		in.isRetry = in.isRetry || retries
 		kept := int64(0)
 		if in.local != nil {
 			for _, rows := range in.local.inputs {

@@ -79,7 +79,7 @@ func (c *compiler) constant(x *plan.Expr) expr {
 	e := c.fixedValue(kindOf(x.Type), func(r *run) (value.Value, error) {
 		switch x.Op {
 		case plan.Param:
-			return r.input.Params[x.N-1], nil
+			return r.input.param(x.N)
 		case plan.Now:
 			return r.input.Now, nil
 		}

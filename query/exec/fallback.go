@@ -79,12 +79,10 @@ func (c *compiler) withParams(w *plan.WithParams, need needs) (operator, layout,
 	}
 	return func(r *run) cursor {
 		return lazyCursor(func() (cursor, error) {
-			of, err := evalAll(values, r, &oneRow, batch.All(1))
-			if err != nil {
+			in := *r.input
+			if err := in.computeParams(r, values, w.Values, false); err != nil {
 				return nil, err
 			}
-			in := *r.input
-			in.Params, in.given = slices.Concat(in.Params[:len(in.Params)-in.given], rowValues(of, 0)), 0
 			return new(nestedRun).begin(p, r, &in), nil
 		})
 	}, layout{result, p.kinds}, nil

@@ -23,13 +23,13 @@ func (c *compiler) filter(f *plan.Filter, need needs) (operator, layout, error) 
 		return nil, l, err
 	}
 	cond, err := c.predicate(f.Cond, &l)
-	spare := c.addReusable()
+	spare, source := c.addReusable(), f.Cond
 	return func(r *run) cursor {
 		f := reuse[filterIter](r, spare)
 		if f.nextFunc == nil {
 			f.nextFunc, f.out.Some = f.next, true
 		}
-		f.r, f.input, f.cond = r, in(r), cond
+		f.r, f.input, f.cond, f.source, f.failure = r, in(r), cond, source, nil
 		return f.nextFunc
 	}, l, err
 }
@@ -39,19 +39,31 @@ type filterIter struct {
 	r        *run
 	input    cursor
 	cond     predicate
+	source   *plan.Expr // of cond
+	failure  error      // of the row after those in out
 	out      batch.Batch
 	nextFunc cursor // the method value next, kept to allocate it once
 }
 
-// next returns the next input batch with only the matching rows selected. The selection may be empty.
+// next returns the next input batch with only the matching rows selected. The selection may be empty. If the condition fails for a row,
+// the matches before that row come first, because a limit may need no more.
 func (f *filterIter) next() (*batch.Batch, error) {
+	if f.failure != nil {
+		return nil, f.failure
+	}
 	b, err := f.input()
 	if b == nil || err != nil {
 		return nil, err
 	}
 	f.out.Rows, f.out.Columns = b.Rows, b.Columns
 	f.out.Pick, err = f.cond(f.r, b, b.SelectedRows())
-	return &f.out, err
+	if err == nil || b.Len() == 1 || plan.CallsOf(f.source) != 0 || !isDataError(err) {
+		return &f.out, err
+	}
+	if f.out.Pick, f.failure = matchesBeforeError(f.cond, f.r, b); f.failure != nil && !isDataError(f.failure) {
+		return nil, f.failure
+	}
+	return &f.out, nil
 }
 
 // while compiles a filter that ends at the first row which fails its condition.

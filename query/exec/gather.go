@@ -288,18 +288,8 @@ func (g *gatherIter) begin() (cursor, error) {
 
 // computeParams sets g.input to the input of the run, with the parameters of the fragment.
 func (g *gatherIter) computeParams() error {
-	in := &g.input
-	*in = *g.r.input
-	params := len(in.Params) - in.given
-	in.Params, in.given = in.Params[:params:params], len(g.paramExprs)
-	for _, e := range g.paramExprs {
-		v, err := e.eval(g.r, &oneRow, batch.All(1))
-		if err != nil {
-			return err
-		}
-		in.Params = append(in.Params, v.Value(0))
-	}
-	return nil
+	g.input = *g.r.input
+	return g.input.computeParams(g.r, g.paramExprs, g.Given, true)
 }
 
 // runAllBuckets runs the fragment once on this node, for the rows of all buckets.

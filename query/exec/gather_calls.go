@@ -80,8 +80,11 @@ func (g *gatherIter) planCalls() (calls []Call, buckets []int, err error) {
 }
 
 // staysHere reports whether the fragment cannot be sent, as when some nodes run an older version. No part of a fragment
-// needs more than meta.Format, which TestWireFormat checks.
+// needs more than meta.Format, which TestWireFormat checks. The error of a parameter cannot be sent either.
 func (o *gatherOp) staysHere(in *Input) bool {
+	if slices.ContainsFunc(in.failures, func(err error) bool { return err != nil }) {
+		return true
+	}
 	return in.Remote == nil || in.Format != 0 && in.Format < meta.Format && o.minFormat() > in.Format || in.Format == 1 && slices.ContainsFunc(in.Params, exceedsFirstFormat)
 }
 

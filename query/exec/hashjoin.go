@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"errors"
+
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
@@ -24,6 +26,10 @@ func (b *hashJoin) next() (*batch.Batch, error) {
 			shared, err := b.useSharedBuild()
 			if err == nil && !shared && !b.useKeptBuild() {
 				err = b.build()
+			}
+			if errors.Is(err, errNoProbeRows) {
+				b.setReserved(0)
+				b.grace.partitions, err = emptyCursor, nil
 			}
 			if err != nil {
 				return nil, err
@@ -68,7 +74,7 @@ func (b *hashJoin) build() error {
 	for {
 		in, err := next()
 		if err != nil {
-			return err
+			return b.buildError(err)
 		}
 		if in == nil {
 			all = !b.moreChunks
@@ -80,7 +86,7 @@ func (b *hashJoin) build() error {
 		}
 		numbers, keyed, err := b.lookupKeys(in, rows, b.rightKeys, true)
 		if err != nil {
-			return err
+			return b.buildError(err)
 		}
 		for i, at := range b.rightColumns {
 			from[i] = in.Columns[at]
@@ -106,6 +112,18 @@ func (b *hashJoin) build() error {
 		b.buildMatched = make([]bool, b.store.rows)
 	}
 	return nil
+}
+
+// errNoProbeRows ends a join whose build side has failed, but is not needed.
+var errNoProbeRows = errors.New("exec: the join has no left rows")
+
+// buildError returns errNoProbeRows instead of an error of the build side, if no left row needs that side.
+func (b *hashJoin) buildError(err error) error {
+	hasSpilled := b.grace.leftStream != nil
+	if b.kind == plan.Full || hasSpilled || !isDataError(err) || plan.CallsBelow(b.source)&plan.ChangesSession != 0 || !isEmpty(b.leftInput) {
+		return err
+	}
+	return errNoProbeRows
 }
 
 // setFilters sets the min/max filters of the keys. The table must have the whole build side.

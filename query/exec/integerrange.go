@@ -2,6 +2,7 @@ package exec
 
 import (
 	"math"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
@@ -10,8 +11,10 @@ import (
 
 // A bound compares a column with a value.
 type bound struct {
-	test  plan.Test
-	value expr
+	test   plan.Test
+	value  expr
+	source *plan.Expr // the comparison
+	at     int        // its position among the conjuncts
 }
 
 // An interval combines all comparisons of an integer column with values that are the same for all rows,
@@ -40,7 +43,7 @@ func integralColumn(x *plan.Expr) *plan.Expr {
 
 // intervals combines comparisons into intervals, and returns the other conditions as rest.
 func (c *compiler) intervals(list []*plan.Expr, l *layout) (between []*interval, rest []*plan.Expr, err error) {
-	for _, x := range list {
+	for at, x := range list {
 		id, b, err := c.integerBound(x, l)
 		if err != nil {
 			return nil, nil, err
@@ -59,9 +62,58 @@ func (c *compiler) intervals(list []*plan.Expr, l *layout) (between []*interval,
 			of = &interval{id: id, column: l.index(id), resultList: c.addRowList()}
 			between = append(between, of)
 		}
+		b.at = at
 		of.bounds = append(of.bounds, *b)
 	}
 	return between, rest, nil
+}
+
+// intervalsFirst returns the predicate of a conjunction, which tests its intervals before the rest. If the value of a bound fails, it tests
+// the conjuncts in their own order instead, since the earlier ones may guard that value.
+func intervalsFirst(between []*interval, rest []predicate) predicate {
+	others := allOf(rest)
+	if len(between) == 0 {
+		return others
+	}
+	return func(r *run, b *batch.Batch, all []int32) (rows []int32, err error) {
+		rows = all
+		for _, in := range between {
+			if rows, err = in.selectRows(r, b, rows); err == nil {
+				err = r.poller.Err(len(rows))
+			}
+			if err == nil {
+				continue
+			}
+			if slices.ContainsFunc(in.bounds, func(b bound) bool { return !isDataError(err) || plan.CallsOf(b.source)&plan.ChangesSession != 0 }) {
+				return nil, err
+			}
+			return allOf(inOwnOrder(between, rest))(r, b, all)
+		}
+		return others(r, b, rows)
+	}
+}
+
+// inOwnOrder returns the predicates of all conjuncts.
+func inOwnOrder(between []*interval, rest []predicate) []predicate {
+	n := len(rest)
+	for _, in := range between {
+		n += len(in.bounds)
+	}
+	parts := make([]predicate, n)
+	for _, in := range between {
+		for i, b := range in.bounds {
+			single := &interval{column: in.column, bounds: in.bounds[i : i+1], resultList: in.resultList}
+			parts[b.at] = func(r *run, b *batch.Batch, rows []int32) ([]int32, error) {
+				return single.selectRows(r, b, slices.Clone(rows)) // they may be in its own result list
+			}
+		}
+	}
+	for i := range parts {
+		if parts[i] == nil {
+			parts[i], rest = rest[0], rest[1:]
+		}
+	}
+	return parts
 }
 
 // integerBound compiles a comparison of an integral column with a value that is the same for all rows, and returns the column
@@ -86,7 +138,7 @@ func (c *compiler) integerBound(x *plan.Expr, l *layout) (plan.ID, *bound, error
 	if err != nil || !e.fixed || e.kind != kind {
 		return 0, nil, err
 	}
-	return of.ID, &bound{test, e}, nil
+	return of.ID, &bound{test: test, value: e, source: x}, nil
 }
 
 // evalRange returns the least and the greatest matching value. none reports that no value matches.

@@ -68,7 +68,7 @@ func (c *compiler) join(j *plan.Join, need needs) (operator, layout, error) {
 	at := len(c.rels) - 1
 	equal, rest := splitCondition(j)
 	below := need.with(j.On)
-	p := joinOp{kind: j.Kind, inputIndex: sharedBuildInput(j), columnKeys: hasColumnKeys(equal)}
+	p := joinOp{kind: j.Kind, source: j, inputIndex: sharedBuildInput(j), columnKeys: hasColumnKeys(equal)}
 	for _, m := range equal {
 		at := -1
 		if (j.Kind == plan.Inner || j.Kind == plan.Semi) && !m.nulls {
@@ -115,7 +115,8 @@ func (c *compiler) join(j *plan.Join, need needs) (operator, layout, error) {
 
 // A joinOp is a join of any kind and method.
 type joinOp struct {
-	kind plan.JoinKind
+	kind   plan.JoinKind
+	source *plan.Join // nil for a lateral join
 	// The keys of both sides, their kinds, and which of them match null with null.
 	leftKeys, rightKeys []expr
 	kinds               []value.Kind

@@ -28,6 +28,8 @@ type keyRanges struct {
 	values []expr
 	// hashed is true if values for columns of the key can select a bucket.
 	hashed bool
+	// isGuarded is the result of guardsKeys for the condition of a scan.
+	isGuarded bool
 	// first is the span of an index in its first bucket, which most have alone. A table keeps its own spans.
 	first span
 }

@@ -69,8 +69,9 @@ func (p *probeInput) narrow(in *Input) (err error) {
 	}
 	slices.Sort(p.encoded)
 	p.encoded = slices.Compact(p.encoded)
-	in.Params = append(slices.Clip(in.Params[:len(in.Params)-in.given]), value.NewBytes(strings.Join(p.encoded, "")))
-	in.points, in.given = nil, 0
+	in.dropGiven()
+	in.Params = append(in.Params, value.NewBytes(strings.Join(p.encoded, "")))
+	in.points = nil
 	return nil
 }
 

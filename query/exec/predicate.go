@@ -24,14 +24,11 @@ func (c *compiler) predicate(x *plan.Expr, l *layout) (predicate, error) {
 	case plan.And:
 		var parts []predicate
 		between, rest, err := c.intervals(x.Args, l)
-		for _, i := range between {
-			parts = append(parts, i.selectRows)
-		}
 		for _, a := range rest {
 			p, bad := c.predicate(a, l)
 			parts, err = append(parts, p), errors.Join(err, bad)
 		}
-		return allOf(parts), err
+		return intervalsFirst(between, parts), err
 	case plan.Or:
 		parts := make([]predicate, len(x.Args))
 		for i, a := range x.Args {
@@ -135,7 +132,7 @@ func comparison(t plan.Test, left, right expr, to int) predicate {
 	}
 	return func(r *run, b *batch.Batch, rows []int32) ([]int32, error) {
 		x, err := left.eval(r, b, rows)
-		if err != nil {
+		if err != nil || len(rows) == 0 {
 			return nil, err
 		}
 		if !right.fixed {

@@ -78,6 +78,8 @@ type Input struct {
 	stream   *Stream        // nil unless the run is one
 	chunk    *workingRows   // the rows of a plan.Chunk
 	given    int            // how many of the last Params an outer Gather has computed
+	failures []error        // by parameter: the error that a row raises if it uses the value; often shorter than Params
+	isRetry  bool           // an input of a Gather above has failed; if those within tried again too, the time would double with each
 	budget   *budget        // nil: no limit
 	received [][]byte       // encoded rows that were sent with the fragment
 	local    *localExchange // has these rows instead, if the fragment runs in the Gather's process; may be nil

@@ -128,6 +128,8 @@ type rowRun struct {
 	stack   []value.Value // the arguments of the calls in progress
 	states  []rowState
 	failure error // see integerExpr
+	// failedParams has the error that a row raises if it uses a further parameter, by slot.
+	failedParams map[int]error
 
 	results     []value.Value // all columns of each row
 	resultCount int
@@ -170,7 +172,8 @@ func (p *RowPlan) Run(ctx context.Context, in *Input, source RowSource) ([][]val
 	r.built.mayRepeat = !p.isBounded // it counts the texts of all rows, which a Program frees batch by batch
 	defer p.recycle(r)
 	if err := p.root(r); err != nil {
-		if errors.Is(err, errTooManyRows) {
+		// A key may have used a parameter that no row needs, which only a scan can tell.
+		if errors.Is(err, errTooManyRows) || (len(r.failedParams) > 0 && !p.calls && isDataError(err)) {
 			err = ErrNeedsProgram
 		}
 		if errors.Is(err, ErrNeedsProgram) && !p.isBounded {
@@ -231,6 +234,7 @@ func (r *rowRun) restore(saved []value.Value, slots []int) {
 func (p *RowPlan) recycle(r *rowRun) {
 	r.release()
 	clear(r.slots)
+	r.failedParams = nil
 	for i := range r.states {
 		r.states[i].reset()
 	}

@@ -216,8 +216,19 @@ func (c *rowCompiler) withParams(values []*plan.Expr, areGiven bool, input func(
 	}
 	run := op.run
 	op.run = func(r *rowRun) error {
-		if err := r.assign(list); err != nil {
-			return err
+		for i, a := range list {
+			delete(r.failedParams, a.slot)
+			var err error
+			if r.slots[a.slot], err = a.expr(r); err == nil {
+				continue
+			}
+			if !keepsError(err, values[i], areGiven) {
+				return err
+			}
+			if r.failedParams == nil {
+				r.failedParams = map[int]error{}
+			}
+			r.failedParams[a.slot] = err
 		}
 		return run(r)
 	}

@@ -25,7 +25,12 @@ func (c *rowCompiler) expr(x *plan.Expr) rowExpr {
 				return nil
 			}
 			slot := c.ownParams[own]
-			return func(r *rowRun) (value.Value, error) { return asKind(r.slots[slot], k), nil }
+			return func(r *rowRun) (value.Value, error) {
+				if err := r.failedParams[slot]; err != nil {
+					return value.Value{}, err
+				}
+				return asKind(r.slots[slot], k), nil
+			}
 		}
 		if c.lazy {
 			return func(r *rowRun) (value.Value, error) {

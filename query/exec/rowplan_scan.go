@@ -80,6 +80,10 @@ type filteredFetch struct {
 
 // filterRest compiles the read of some ranges, and tests a condition unless they imply it.
 func (c *rowCompiler) filterRest(s *plan.Scan, ranges *plan.KeyRanges, index *catalog.Index, cond *plan.Expr, need needs) filteredFetch {
+	mayFail := func(x *plan.Expr) bool { return plan.CanFail(x) || (x.Op == plan.Param && x.N > c.params) }
+	if guardsKeys(conjunctsOf(cond), isKnownBefore(s)) && slices.ContainsFunc(ranges.Values, mayFail) {
+		return filteredFetch{}
+	}
 	f := c.read(s, ranges, index, need.with(cond))
 	// With several columns of lists, the spans may leave out a column: see maxPoints.
 	if isImplied := ranges.Exact && (ranges.Fixed <= ranges.Single+1 || f == nil || f.key != nil); isImplied && index == nil {

@@ -13,6 +13,8 @@
 //
 // [RowsRead] also compares how many rows both servers read, for tables with indexes and the statements of an application.
 //
+// [Guards] needs no second server. Its statements keep what can fail from the rows on which it would, so an error is wrong.
+//
 // # What is compared
 //
 // Statements have one correct answer: LIMIT follows a total order, floats are only summed where the sum is exact,

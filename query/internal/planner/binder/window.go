@@ -382,12 +382,45 @@ func (w *windowCollector) sortExprs() (list []*plan.Expr) {
 	return list
 }
 
+// guardArguments makes those arguments of filtered aggregates conditional that can fail. It returns rel with a column for each of their
+// filters, which thus run once.
+func (w *windowCollector) guardArguments(b *binder, rel plan.Rel) plan.Rel {
+	var filters []plan.Computed
+	for _, d := range w.all {
+		for i := range d.funcs {
+			f := &d.funcs[i]
+			if f.Filter == nil || !slices.ContainsFunc(f.Args, plan.CanFail) {
+				continue
+			}
+			id := b.newID()
+			filters = append(filters, plan.Computed{ID: id, Expr: f.Filter})
+			f.Filter = plan.ColumnRef(id, plan.Boolean)
+			f.Args = plan.MapExprs(f.Args, func(e *plan.Expr) *plan.Expr {
+				if !plan.CanFail(e) {
+					return e
+				}
+				return plan.Conditional(f.Filter, e)
+			})
+		}
+	}
+	if filters == nil {
+		return rel
+	}
+	projection := &plan.Project{Input: rel}
+	for _, id := range rel.Outputs() {
+		projection.Columns = append(projection.Columns, plan.Computed{ID: id, Expr: plan.ColumnRef(id, plan.ColumnType(rel, id))})
+	}
+	projection.Columns = append(projection.Columns, filters...)
+	return projection
+}
+
 // addWindows adds Window operators above rel. Windows with the same order, or a prefix of it, share one sort. A projection
 // below them computes their keys and arguments, unless these are columns or constants.
 //
 // The sort of a window is by its PARTITION BY expressions and then its ORDER BY, so each partition arrives contiguous and
 // in order.
 func (w *windowCollector) addWindows(b *binder, rel plan.Rel) plan.Rel {
+	rel = w.guardArguments(b, rel)
 	projection, available := &plan.Project{Input: rel}, plan.OutputSet(rel)
 	for _, id := range rel.Outputs() {
 		projection.Columns = append(projection.Columns, plan.Computed{ID: id, Expr: plan.ColumnRef(id, plan.ColumnType(rel, id))})

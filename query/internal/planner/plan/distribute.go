@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -228,7 +229,7 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 		if s == nil {
 			return &Filter{in, d.distributeSubqueries(r.Cond)}, nil
 		}
-		cond, ok := d.precomputeCondition(s, r.Cond)
+		cond, ok := d.precomputeCondition(s, r.Cond, r.Input)
 		if !ok {
 			s.Input = d.withTokenSearch(s.Input, r.Cond)
 			return &Filter{d.gather(s), d.distributeSubqueries(r.Cond)}, nil
@@ -280,7 +281,7 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 
 // precompute replaces the parts of an expression that a fragment cannot compute, subqueries and functions of the
 // session, by parameters, and appends them to s.Given. It reports false, and leaves s unchanged, if one of them has to
-// be computed for each row, or must wait for a row.
+// be computed for each row, or must wait for a row because it has an effect. A parameter keeps its error until a row uses it.
 func (d *distributor) precompute(s *fragment, e *Expr) (*Expr, bool) {
 	if e == nil {
 		return nil, true
@@ -302,7 +303,7 @@ func (d *distributor) precompute(s *fragment, e *Expr) (*Expr, bool) {
 			perRow = perRow || IsVolatile(a)
 			a.ReferencedColumns(func(ID) { perRow = true })
 		}
-		if perRow || !local && isCorrelated(e.Sub) {
+		if perRow || (!local && isCorrelated(e.Sub)) || changesSessionBy(e) {
 			ok = false
 			return e
 		}
@@ -315,18 +316,8 @@ func (d *distributor) precompute(s *fragment, e *Expr) (*Expr, bool) {
 	return e, ok
 }
 
-// needsRow reports whether an expression has a subquery that must not run before in has returned a row: it has an effect or calls a
-// user-defined function, or it can fail and in may well have no rows. With many rows it is worth more that the fragment goes on.
-func (d *distributor) needsRow(e *Expr, in Rel) (needs bool) {
-	e.Walk(func(e *Expr) bool {
-		if e.Sub != nil && !needs {
-			canFail := mayReject(e.Sub, true) || e.Op == Scalar && !isUniqueOn(e.Sub, nil, false)
-			needs = HasEffect(e.Sub) || CallsBelow(e.Sub)&CallsReader != 0 || canFail && (isSingleRow(in) || d.rows != nil && d.rows(in) <= fewMatches)
-		}
-		return !needs
-	})
-	return needs
-}
+// showsWhenItRuns reports whether a subquery has an effect, or calls a function that may read what its statement changes.
+func showsWhenItRuns(sub Rel) bool { return HasEffect(sub) || CallsBelow(sub)&CallsReader != 0 }
 
 // project computes a projection in its input's fragment if it can, and otherwise after gathering the rows.
 func (d *distributor) project(r *Project) (Rel, *fragment) {
@@ -335,7 +326,8 @@ func (d *distributor) project(r *Project) (Rel, *fragment) {
 	pushable := s != nil
 	for i, col := range r.Columns {
 		c.Columns[i].ID = col.ID
-		if pushable = pushable && !d.needsRow(col.Expr, r.Input); pushable {
+		pushable = pushable && !slices.ContainsFunc(subqueries(col.Expr), showsWhenItRuns)
+		if pushable {
 			c.Columns[i].Expr, pushable = d.precompute(s, col.Expr)
 		}
 	}

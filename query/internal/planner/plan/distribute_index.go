@@ -100,7 +100,7 @@ func (d *distributor) searchTable(f *Filter) (Rel, *fragment) {
 	var given fragment
 	var conds, later []*Expr
 	for _, c := range Conjuncts(f.Cond) {
-		if e, ok := d.precomputeCondition(&given, c); ok {
+		if e, ok := d.precomputeCondition(&given, c, s); ok {
 			conds = append(conds, e)
 		} else {
 			later = append(later, d.distributeSubqueries(c))

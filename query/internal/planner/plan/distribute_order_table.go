@@ -83,7 +83,7 @@ func (d *distributor) newFilteredTable(table Rel, s *Scan, conds []*Expr) *filte
 	t := &filteredTable{table: table, scan: s}
 	var given fragment
 	for _, c := range conds {
-		if e, ok := d.precomputeCondition(&given, c); ok {
+		if e, ok := d.precomputeCondition(&given, c, s); ok {
 			t.conds, t.original = append(t.conds, e), append(t.original, c)
 		} else {
 			t.later = append(t.later, c)
@@ -171,7 +171,7 @@ func (d *distributor) newOrderPath(t *filteredTable, w *indexPath, x *catalog.In
 	for i, c := range w.all {
 		switch {
 		case slices.Contains(w.conds, c) || partial != nil && IsImplied(c, Conjuncts(partial.Cond)):
-		case w.covering || ExprColumns(c).isSubsetOf(inEntries) && !rejectsValues(c):
+		case w.covering || (ExprColumns(c).isSubsetOf(inEntries) && !canFailByRow(c)):
 			p.pushed, p.exact = append(p.pushed, c), false
 		default:
 			p.residual, p.exact = append(p.residual, t.original[i]), false

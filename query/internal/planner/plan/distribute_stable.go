@@ -3,6 +3,7 @@ package plan
 import (
 	"slices"
 
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -35,6 +36,26 @@ func mapSearchValues(cond *Expr, fn func(*Expr) *Expr) *Expr {
 	c := *cond
 	c.Args = MapExprs(cond.Args, operand)
 	return &c
+}
+
+// inSubquery is the N of a call without columns that was in a scalar subquery without FROM. PostgreSQL's planner does not evaluate it.
+const inSubquery = 1
+
+// markSubqueryCalls returns an expression with inSubquery on its calls of the session.
+func markSubqueryCalls(e *Expr) *Expr {
+	return e.Rewrite(func(e *Expr) *Expr {
+		if e.Op != Call || !e.Func.Session || !IsStatementConstant(e) {
+			return e
+		}
+		c := *e
+		c.N = inSubquery
+		return &c
+	})
+}
+
+// FailsWithoutRow reports whether PostgreSQL's planner evaluates a search value, so that its error needs no row.
+func FailsWithoutRow(search *Expr) bool {
+	return !ContainsSubquery(search) && !hasCall(search, func(call *Expr) bool { return call.N == inSubquery })
 }
 
 // isComparison reports whether a condition is an operator on two or more values, such as =, LIKE, = ANY or @>.
@@ -91,17 +112,42 @@ func (d *distributor) hoistSearchValues(r Rel) (_ Rel, values []*Expr) {
 	return r, nil
 }
 
-// precomputeCondition is precompute for the condition of a filter, whose search values it also appends to s.Given.
-func (d *distributor) precomputeCondition(s *fragment, cond *Expr) (*Expr, bool) {
+// precomputeCondition is precompute for a condition on the rows of in, whose search values it also appends to s.Given.
+func (d *distributor) precomputeCondition(s *fragment, cond *Expr, in Rel) (*Expr, bool) {
 	before := s.Given
-	cond, ok := d.precompute(s, mapSearchValues(cond, func(e *Expr) *Expr {
+	parameter := func(e *Expr) *Expr {
 		s.Given = append(slices.Clip(s.Given), d.distributeSubqueries(e))
 		return &Expr{Op: Param, Type: e.Type, N: d.params + len(s.Given), At: e.At}
-	}))
+	}
+	cond, ok := d.precompute(s, mapSearchValues(mapSearchedEffects(cond, in, parameter), parameter))
 	if !ok {
 		s.Given = before
 	}
 	return cond, ok
+}
+
+// mapSearchedEffects returns a condition on the rows of in with fn applied to the subqueries that have an effect, and still run before rows are
+// read: those that no guard precedes in a conjunct on an indexed column. PostgreSQL also runs them first, to search the index.
+func mapSearchedEffects(cond *Expr, in Rel, fn func(*Expr) *Expr) *Expr {
+	s, isScan := in.(*Scan)
+	if !isScan || !changesSessionBy(cond) {
+		return cond
+	}
+	var indexed ColumnSet
+	for i, id := range s.Columns {
+		isInIndex := func(x catalog.Index) bool { return x.Computes() || slices.Contains(x.Columns, i) }
+		if id != 0 && (slices.Contains(s.Table.Key, i) || slices.ContainsFunc(s.Table.Indexes, isInIndex)) {
+			indexed.Add(id)
+		}
+	}
+	return Conjunction(MapExprs(Conjuncts(cond), func(c *Expr) *Expr {
+		return mapGuardedSubqueries(c, nil, map[ID]*Expr{}, func(e *Expr, g guard) *Expr {
+			if len(g) > 0 || readsRow(e) || !changesSessionBy(e) || !ExprColumns(c).Intersects(indexed) {
+				return e
+			}
+			return fn(e)
+		})
+	}))
 }
 
 // staysOnSessionNode reports whether no fragment can test a condition because of its calls.

@@ -79,7 +79,7 @@ func outerRowsOf(r Rel) Rel {
 }
 
 // distributeCorrelated distributes the parts of a correlated subquery that do not depend on the outer row. Their
-// rows are read once and kept, unless an index serves each outer row. Lookups by key stay as they are, and so do volatile conditions.
+// rows are read once and kept, unless an index serves each outer row. Lookups by key stay as they are, and so do conditions that can fail.
 //
 // The subquery runs once per outer row, so a fragment that depends on that row costs a round trip to every bucket
 // each time.
@@ -99,9 +99,9 @@ func (d *distributor) distributeCorrelated(r Rel) Rel {
 	}
 	var uncorrelated, correlated, last []*Expr
 	for _, c := range Conjuncts(f.Cond) {
-		if rejectsValues(c) {
-			last = append(last, c)
-		} else if IsVolatile(c) || isCorrelated(&Filter{f.Input, c}) {
+		if canFailByRow(c) {
+			last = append(last, d.distributeSubqueries(c))
+		} else if isCorrelated(&Filter{f.Input, c}) {
 			correlated = append(correlated, d.distributeSubqueries(c))
 		} else {
 			uncorrelated = append(uncorrelated, c)

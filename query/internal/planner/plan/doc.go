@@ -35,8 +35,8 @@
 //     needs few of its matches seeks for each outer row (distribute_seek). It then adds runtime Bloom filters.
 //
 // The stages share cardinality estimates (estimate*), derived keys (rewrite_uniqueness), and the rules for volatile functions
-// (rewrite_volatile), for shared rows (rewrite_shared), for row locks (rewrite_lockrows) and for the order of sorted subqueries
-// (rewrite_order). Statistics never affect a result.
+// (rewrite_volatile), for what can fail (expr_failure, rewrite_guards), for shared rows (rewrite_shared), for row locks
+// (rewrite_lockrows) and for the order of sorted subqueries (rewrite_order). Statistics never affect a result.
 //
 // # Compatibility
 //

@@ -45,6 +45,9 @@ const (
 	CallsLock
 )
 
+// ChangesSession are the calls that have an effect.
+const ChangesSession = CallsWriter | CallsEffect | CallsNextval
+
 // CallsOf returns the calls in an expression and its subqueries.
 func CallsOf(e *Expr) (calls Calls) {
 	if e.Op == Call && (e.Func.Session || e.Func.User != nil) { // the argument of a user-defined aggregate stands for its functions

@@ -26,10 +26,19 @@ type decorrelator struct {
 	outerRows Rel
 	// ignoreDuplicates is true if duplicate rows in the result do not matter.
 	ignoreDuplicates bool
+	// The next fields keep what can fail from other rows: see rewrite_decorrelate_guards.go. pinsConditions is false where PostgreSQL
+	// also joins, and pushes conditions to their tables. domain returns the outer rows for restrict, and may be nil.
+	guard          guard
+	pinsConditions bool
+	domain         Rel
 
 	// conds are the extracted join conditions.
 	conds []*Expr
-	// deferred are columns that depend on outer columns. They are computed after the join.
+	// pinned has the original of each pinned condition.
+	pinned map[*Expr]*Expr
+	// failsAlone says that the result can fail even if there is no outer row.
+	failsAlone bool
+	// deferred are columns that depend on outer columns or can fail. They are computed after the join.
 	deferred map[ID]*Expr
 	// overNoRows has the result columns for an outer row without a match. An aggregate without GROUP BY returns
 	// a row even then. It is nil if such a row has no result.
@@ -47,6 +56,7 @@ func (p *decorrelator) isCorrelated(r Rel) bool {
 // possible. The result has all columns except the deferred ones, and may have more.
 func (p *decorrelator) decorrelate(r Rel) (Rel, bool) {
 	if !p.isCorrelated(r) {
+		p.failsAlone = p.failsAlone || riskBelow(r) == failsByRow
 		return r, true
 	}
 	if a, ok := r.(*Aggregate); ok {
@@ -67,6 +77,7 @@ func (p *decorrelator) decorrelate(r Rel) (Rel, bool) {
 func (p *decorrelator) save() decorrelator {
 	saved := *p
 	saved.conds, saved.deferred = slices.Clone(p.conds), maps.Clone(p.deferred)
+	saved.pinned = maps.Clone(p.pinned)
 	return saved
 }
 
@@ -86,7 +97,7 @@ func (p *decorrelator) extract(r Rel) (Rel, bool) {
 			}
 			p.overNoRows = nil
 		}
-		own, ok := p.extractConditions(conds)
+		own, ok := p.extractConditions(conds, in)
 		return addFilter(in, own), ok
 	case *Project:
 		return p.project(r)
@@ -111,20 +122,28 @@ func (p *decorrelator) extract(r Rel) (Rel, bool) {
 	return nil, false
 }
 
-// extractConditions moves the conditions that refer to outer columns to p.conds, and returns the others. It reports
-// false if one of the former has a subquery.
-func (p *decorrelator) extractConditions(conds []*Expr) (own []*Expr, ok bool) {
+// extractConditions moves the conditions on the rows of in that refer to outer columns or must be pinned to p.conds, and returns the
+// others. It reports false if one that refers to outer columns has a subquery.
+func (p *decorrelator) extractConditions(conds []*Expr, in Rel) (own []*Expr, ok bool) {
+	var failing []*Expr
 	for _, c := range conds {
-		if c = Substitute(c, p.deferred); !ExprColumns(c).Intersects(p.outer) {
+		c = Substitute(c, p.deferred)
+		switch {
+		case p.pinsConditions && p.canFail(c):
+			failing = append(failing, c)
+		case !ExprColumns(c).Intersects(p.outer):
 			own = append(own, c)
-			continue
-		}
-		if ContainsSubquery(c) {
+		case ContainsSubquery(c):
 			return nil, false
+		default:
+			p.conds = append(p.conds, c)
 		}
-		p.conds = append(p.conds, c)
 	}
-	return own, true
+	if failing == nil {
+		return own, true
+	}
+	failing, ok = p.extractFailing(failing, OutputSet(in))
+	return append(own, failing...), ok
 }
 
 // evalOverNoRows evaluates an expression for the result of an aggregate over no rows.
@@ -148,7 +167,7 @@ func (p *decorrelator) hasAtMostOneMatch(r Rel) bool {
 	return isUniqueOn(r, determinedColumns(nil, p.conds, own), false)
 }
 
-// project decorrelates a projection. It defers the columns that refer to outer columns or can reject values, and keeps those that the
+// project decorrelates a projection. It defers the columns that refer to outer columns or can fail, and keeps those that the
 // join conditions need.
 func (p *decorrelator) project(r *Project) (Rel, bool) {
 	in, ok := p.decorrelate(r.Input)
@@ -162,11 +181,14 @@ func (p *decorrelator) project(r *Project) (Rel, bool) {
 			overNoRows[col.ID] = p.evalOverNoRows(col.Expr)
 		}
 		e := Substitute(col.Expr, p.deferred)
-		if !ExprColumns(e).Intersects(p.outer) && !rejectsValues(e) {
+		isCorrelated := ExprColumns(e).Intersects(p.outer)
+		if !isCorrelated && !p.canFail(e) {
 			c.Columns = append(c.Columns, Computed{col.ID, e})
 			continue
 		}
-		if ContainsSubquery(e) {
+		// A column that refers to a deferred one twice can double in size at each projection.
+		hasGrown := ExprSize(e, MaxNodes) > max(ExprSize(col.Expr, MaxNodes), maxPushedExprNodes)
+		if hasGrown || (isCorrelated && ContainsSubquery(e)) {
 			return nil, false
 		}
 		if p.deferred == nil {
@@ -200,9 +222,9 @@ func (p *decorrelator) project(r *Project) (Rel, bool) {
 func (p *decorrelator) aggregate(r *Aggregate) (Rel, bool) {
 	ignoreDuplicates, siblingDeferred := p.ignoreDuplicates, maps.Clone(p.deferred) // of earlier siblings
 	p.ignoreDuplicates = ignoreDuplicates && len(r.Aggs) == 0                       // aggregate functions count duplicates
-	in, ok := p.decorrelate(r.Input)
+	in, ok := p.decorrelateGroups(r.Input, ownRisk(r) >= p.guard.threshold())
 	p.ignoreDuplicates = ignoreDuplicates
-	if !ok || p.overNoRows != nil || slices.ContainsFunc(r.Aggs, func(a Aggregation) bool { return slices.ContainsFunc(a.Args, rejectsValues) }) {
+	if !ok {
 		return nil, false
 	}
 	if p.ignoreDuplicates && !r.One && len(r.Aggs) == 0 {
@@ -291,6 +313,9 @@ func (p *decorrelator) join(r *Join) (Rel, bool) {
 	if c.Left, ok = p.decorrelate(r.Left); !ok || p.overNoRows != nil || r.Lateral {
 		return nil, false
 	}
+	if p.pinsConditions && r.On != nil && p.canFail(Substitute(r.On, p.deferred)) { // pinned, it could not be a key of this join
+		return nil, false
+	}
 	onIsCorrelated := r.On != nil && ExprColumns(Substitute(r.On, p.deferred)).Intersects(p.outer)
 	switch {
 	case r.Kind == Inner:
@@ -310,7 +335,7 @@ func (p *decorrelator) join(r *Join) (Rel, bool) {
 		return nil, false
 	}
 	if c.On = nil; r.On != nil {
-		own, ok := p.extractConditions(Conjuncts(r.On))
+		own, ok := p.extractConditions(Conjuncts(r.On), &c)
 		if !ok {
 			return nil, false
 		}

@@ -224,32 +224,46 @@ func containsSame(list []*Expr, e *Expr) bool {
 }
 
 // factorOr moves what all parts of an OR have in common out of it: (a and b) or (a and c) becomes a
-// and (b or c), which shows that tables are joined by a.
+// and (b or c), which shows that tables are joined by a. A condition that can fail must stay behind those that precede it.
 func factorOr(e *Expr, list []*Expr) *Expr {
-	var common []*Expr
+	var common, last []*Expr
 	first := Conjuncts(list[0])
 	if len(first) > maxFactored {
 		first = nil
 	}
 	for _, c := range first {
-		if !slices.ContainsFunc(list[1:], func(o *Expr) bool { return !containsSame(Conjuncts(o), c) }) {
+		if slices.ContainsFunc(list[1:], func(o *Expr) bool { return !containsSame(Conjuncts(o), c) }) {
+			continue
+		}
+		isGuarded := func(part *Expr) bool {
+			conds := Conjuncts(part)
+			return slices.ContainsFunc(conds[:slices.IndexFunc(conds, c.Same)], func(o *Expr) bool { return !containsSame(common, o) })
+		}
+		isGuard := func(part *Expr) bool {
+			return slices.ContainsFunc(Conjuncts(part), func(o *Expr) bool { return !o.Same(c) && canFailByRow(o) })
+		}
+		switch {
+		case !canFailByRow(c) || !slices.ContainsFunc(list, isGuarded):
 			common = append(common, c)
+		case !slices.ContainsFunc(list, isGuard):
+			last = append(last, c)
 		}
 	}
 	or := *e
 	or.Args = list
-	if len(common) == 0 {
+	factored := slices.Concat(common, last)
+	if len(factored) == 0 {
 		return &or
 	}
 	or.Args = make([]*Expr, len(list))
 	for i, o := range list {
-		rest := slices.DeleteFunc(slices.Clone(Conjuncts(o)), func(c *Expr) bool { return containsSame(common, c) })
+		rest := slices.DeleteFunc(slices.Clone(Conjuncts(o)), func(c *Expr) bool { return containsSame(factored, c) })
 		if len(rest) == 0 { // (a) or (a and b) is a
-			return Conjunction(common)
+			return Conjunction(factored)
 		}
 		or.Args[i] = Conjunction(rest)
 	}
-	return Conjunction(append(common, Conjuncts(fold(&or))...))
+	return Conjunction(slices.Concat(common, Conjuncts(fold(&or)), last))
 }
 
 // negate returns NOT e in a form without a NOT at the top, by inverting a comparison or by De Morgan's laws. It

@@ -22,13 +22,13 @@ func (p *decorrelator) firstRowsOfGroups(r *Limit) (Rel, bool) {
 	if sort == nil || len(p.conds) > 0 || slices.ContainsFunc(sort.Keys, func(k Key) bool { return k.Expr.Op != Column || p.outer.Has(k.Expr.ID) }) {
 		return nil, false
 	}
-	if s := scanBelow(sort.Input); s == nil || Volatile(sort) || mayReject(sort, false) || p.optimizer.estimator.input.Tables[s.Table.ID] == nil {
+	if s := scanBelow(sort.Input); s == nil || Volatile(sort) || p.optimizer.estimator.input.Tables[s.Table.ID] == nil {
 		return nil, false
 	}
 	defer func(ignores bool) { p.ignoreDuplicates = ignores }(p.ignoreDuplicates)
 	p.ignoreDuplicates = false // they count towards the limit
-	in, ok := p.decorrelate(sort.Input)
-	if !ok || p.overNoRows != nil || p.deferred != nil {
+	in, ok := p.decorrelateGroups(sort.Input, false)
+	if !ok || len(p.deferred) > 0 {
 		return nil, false
 	}
 	groups := new(Aggregate)

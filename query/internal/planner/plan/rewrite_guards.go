@@ -1,55 +1,130 @@
 package plan
 
-import (
-	"slices"
+import "slices"
 
-	"github.com/phantomdb/phantomdb/query/value"
-)
+// These rewrites keep what can fail (expr_failure.go) from rows that it need not meet: conditions that cannot fail come first, and
+// projections wait for joins and limits. rewrite_decorrelate_guards.go does the same for a subquery that becomes a join.
 
-// Queries keep a division or a cast away from the rows on which it would fail: by CASE, by the correlation of a subquery, or by LIMIT. SQL
-// promises little here, but applications rely on what PostgreSQL does. So rewrites do not compute such expressions for more rows.
+// isSafeCondition reports whether a conjunct can be tested before those that precede it, at little cost.
+func isSafeCondition(c *Expr) bool { return !ContainsSubquery(c) && !canFailByRow(c) }
 
-// rejectsValues reports whether an expression divides by a column, or casts one from a string.
-func rejectsValues(e *Expr) (rejects bool) {
-	e.Walk(func(e *Expr) bool {
-		divides := e.Op == Calculate && (value.Op(e.N) == value.Div || value.Op(e.N) == value.Mod) && len(ExprColumns(e.Args[1])) > 0
-		parses := e.Op == Cast && !IsString(e.Type) && (e.Args[0].Kind() == value.Text || e.Args[0].Kind() == value.JSONB) && len(ExprColumns(e)) > 0
-		rejects = rejects || divides || parses
-		return !rejects
-	})
-	return rejects && !ContainsSubquery(e)
-}
-
-// mayReject reports whether rejectsValues is true for a condition of a plan, or with all for any of its expressions.
-func mayReject(r Rel, all bool) (rejects bool) {
-	if _, isFilter := r.(*Filter); all || isFilter {
-		EachExpr(r, func(e *Expr) { rejects = rejects || rejectsValues(e) })
+// splitSafe splits conjuncts by isSafeCondition, and keeps their order.
+func splitSafe(conds []*Expr) (safe, others []*Expr) {
+	first := slices.IndexFunc(conds, func(c *Expr) bool { return !isSafeCondition(c) })
+	if first < 0 { // the usual case needs no copy
+		return slices.Clip(conds), nil
 	}
-	return rejects || slices.ContainsFunc(r.Inputs(), func(in Rel) bool { return mayReject(in, all) })
+	safe = slices.Clone(conds[:first])
+	for _, c := range conds[first:] {
+		if isSafeCondition(c) {
+			safe = append(safe, c)
+		} else {
+			others = append(others, c)
+		}
+	}
+	return safe, others
 }
 
-// guardsSubquery reports whether an expression has a subquery that it does not compute for all rows.
-func guardsSubquery(e *Expr) (guards bool) {
-	e.Walk(func(e *Expr) bool {
-		guards = guards || (e.Op == Case || e.Op == Or || e.Op == And || e.Op == Coalesce) && slices.ContainsFunc(e.Args[1:], ContainsSubquery)
-		return !guards
-	})
-	return guards
+// safeFirst returns conjuncts in the order in which to test them. One that can fail stays behind all that precede it.
+func safeFirst(conds []*Expr) []*Expr {
+	if len(conds) < 2 {
+		return conds
+	}
+	safe, others := splitSafe(conds)
+	return append(safe, others...)
 }
 
-// waitsForLimit reports whether a column should be computed only for the rows that a limit returns: it can reject values, or has a
+// Conditional returns CASE WHEN cond THEN e END.
+func Conditional(cond, e *Expr) *Expr {
+	return &Expr{Op: Case, Type: e.Type, Args: []*Expr{cond, e, {Op: Constant, Type: e.Type}}, At: e.At}
+}
+
+// guardArguments makes those arguments and sort keys of filtered aggregates conditional that can fail. Later steps can then compute them
+// apart from their aggregate. A filter that must not be evaluated twice moves to a projection below.
+func (o *optimizer) guardArguments(r *Aggregate) {
+	for i := range r.Aggs {
+		a := &r.Aggs[i]
+		if a.Filter == nil {
+			continue
+		}
+		guarded := map[*Expr]*Expr{} // an argument can be a sort key too
+		guard := func(e *Expr) *Expr {
+			if !CanFail(e) || (e.Op == Case && len(e.Args) == 3 && e.Args[0].Same(a.Filter) && IsNullConstant(e.Args[2])) {
+				return e
+			}
+			if !isRepeatable(a.Filter) {
+				p := projectColumns(r.Input, r.Input.Outputs())
+				p.Columns = append(p.Columns, Computed{o.newID(), a.Filter})
+				r.Input, a.Filter = p, ColumnRef(o.lastID, Boolean)
+			}
+			if guarded[e] == nil {
+				guarded[e] = Conditional(a.Filter, e)
+			}
+			return guarded[e]
+		}
+		a.Args, a.Order = MapExprs(a.Args, guard), mapKeys(a.Order, guard)
+	}
+}
+
+// splitLate splits a projection into two, of which the upper computes the late columns, and passes on the others. The lower one is left out
+// if it would compute nothing.
+func (r *Project) splitLate(isLate func(Computed) bool) *Project {
+	below := &Project{Input: r.Input}
+	above := &Project{Input: r.Input}
+	var needed ColumnSet
+	for _, c := range r.Columns {
+		if isLate(c) {
+			needed.addReferences(c.Expr)
+		} else {
+			if c.Expr.Op != Column || c.Expr.ID != c.ID {
+				above.Input = below
+			}
+			below.Columns = append(below.Columns, c)
+			c.Expr = ColumnRef(c.ID, c.Expr.Type)
+		}
+		above.Columns = append(above.Columns, c)
+	}
+	for _, id := range r.Input.Outputs() {
+		if needed.Has(id) && !slices.Contains(below.Outputs(), id) {
+			below.Columns = append(below.Columns, Computed{id, ColumnRef(id, ColumnType(r.Input, id))})
+		}
+	}
+	return above
+}
+
+// failingAboveJoin returns a projection, the side of a join, with its columns that can fail on top of the others. It returns nil if none of
+// them can wait for the join. on are the columns that the join needs. isPadded is true if the join adds rows of nulls for this side.
+func (r *Project) failingAboveJoin(on ColumnSet, isPadded bool) *Project {
+	isLate := func(c Computed) bool {
+		return !on.Has(c.ID) && canFailByRow(c.Expr) && (!isPadded || passesNulls(c.Expr, OutputSet(r.Input)))
+	}
+	if !slices.ContainsFunc(r.Columns, isLate) || callsVolatile(r) {
+		return nil
+	}
+	return r.splitLate(isLate)
+}
+
+// waitsForLimit reports whether a column should be computed only for the rows that a limit returns: it can fail, or has a
 // subquery that no join on equalities replaces.
 func (o *optimizer) waitsForLimit(e *Expr) bool {
-	return rejectsValues(e) || slices.ContainsFunc(subqueries(e), func(sub Rel) bool {
-		return o.secondPass && isCorrelated(sub) || correlatesByInequality(sub)
+	return canFailByRow(e) || slices.ContainsFunc(subqueries(e), func(sub Rel) bool {
+		return (o.secondPass && isCorrelated(sub)) || correlatesByInequality(sub)
 	})
 }
 
-// limitFirst moves the columns that wait for a limit from below its sort to above both. It returns nil if there are none.
+// limitFirst moves the columns that wait for a limit from below it, or below its sort, to above it. It returns nil if there are none.
 func (o *optimizer) limitFirst(r *Limit) Rel {
+	if r.Count == nil || r.isBarrier() {
+		return nil
+	}
 	if p, ok := r.Input.(*Project); ok {
-		in := o.limitFirst(&Limit{p.Input, r.Count, r.Offset})
-		if in == nil || Volatile(p) {
+		var in Rel = &Limit{p.Input, r.Count, r.Offset}
+		if moved := o.limitFirst(&Limit{p.Input, r.Count, r.Offset}); moved != nil {
+			in = moved
+		} else if !slices.ContainsFunc(p.Columns, func(c Computed) bool { return canFailByRow(c.Expr) }) {
+			return nil
+		}
+		if Volatile(p) {
 			return nil
 		}
 		return &Project{Input: in, Columns: p.Columns}
@@ -65,21 +140,7 @@ func (o *optimizer) limitFirst(r *Limit) Rel {
 	if p == nil || !slices.ContainsFunc(p.Columns, waits) || Volatile(p) {
 		return nil
 	}
-	below := &Project{Input: p.Input}
-	above := &Project{Input: &Limit{&Sort{below, sort.Keys}, r.Count, r.Offset}}
-	var needed ColumnSet
-	for _, c := range p.Columns {
-		if waits(c) {
-			needed.addReferences(c.Expr)
-		} else {
-			below.Columns, c.Expr = append(below.Columns, c), ColumnRef(c.ID, c.Expr.Type)
-		}
-		above.Columns = append(above.Columns, c)
-	}
-	for _, id := range p.Input.Outputs() {
-		if needed.Has(id) && !slices.Contains(below.Outputs(), id) {
-			below.Columns = append(below.Columns, Computed{id, ColumnRef(id, ColumnType(p.Input, id))})
-		}
-	}
+	above := p.splitLate(waits)
+	above.Input = &Limit{&Sort{above.Input, sort.Keys}, r.Count, r.Offset}
 	return above
 }

@@ -6,6 +6,8 @@ import "slices"
 type lateralInliner struct {
 	optimizer *optimizer
 	outer     ColumnSet
+	// pinsConditions is that of the decorrelator.
+	pinsConditions bool
 }
 
 // isCorrelated reports whether r refers to a column of the outer rows.
@@ -28,7 +30,11 @@ func (e *lateralInliner) inline(in, r Rel) (Rel, bool) {
 	switch r := r.(type) {
 	case *Filter:
 		inlined, ok := e.inline(in, r.Input)
-		return addFilter(inlined, Conjuncts(r.Cond)), ok && !ContainsSubquery(r.Cond)
+		conds := Conjuncts(r.Cond)
+		if e.pinsConditions {
+			conds = pinToOuterRow(conds, e.outer)
+		}
+		return addFilter(inlined, conds), ok && !ContainsSubquery(r.Cond)
 	case *Project:
 		inlined, ok := e.inline(in, r.Input)
 		c := &Project{Input: inlined, Columns: slices.Clone(r.Columns)}
@@ -57,7 +63,7 @@ func (e *lateralInliner) inline(in, r Rel) (Rel, bool) {
 // inlineLateral inlines the right side of a lateral join into the left side. This is how set-returning functions run for
 // each row. It keeps the join if it is not an inner join, or if the right side aggregates the rows of a left row or cannot be inlined.
 func (o *optimizer) inlineLateral(r *Join) Rel {
-	e := lateralInliner{o, OutputSet(r.Left)}
+	e := lateralInliner{optimizer: o, outer: OutputSet(r.Left)}
 	var aggregates func(Rel) bool
 	aggregates = func(in Rel) bool {
 		if _, ok := in.(*Aggregate); ok {
@@ -90,8 +96,8 @@ func (e *lateralInliner) inlineJoin(in Rel, r *Join) (Rel, bool) {
 		return &c, ok
 	}
 	// The outer rows are part of the left side now, so the join condition can refer to them.
-	p := &decorrelator{optimizer: e.optimizer, outer: e.outer, ignoreDuplicates: r.Kind == Semi || r.Kind == Anti}
-	if c.Right, ok = p.decorrelate(r.Right); !ok || p.overNoRows != nil || p.deferred != nil {
+	p := &decorrelator{optimizer: e.optimizer, outer: e.outer, pinsConditions: e.pinsConditions, ignoreDuplicates: r.Kind == Semi || r.Kind == Anti}
+	if c.Right, ok = p.decorrelate(r.Right); !ok || p.overNoRows != nil || len(p.deferred) > 0 {
 		return nil, false
 	}
 	if r.On != nil {

@@ -48,7 +48,7 @@ func (p *decorrelator) joinDomain(r Rel) (Rel, bool) {
 		return nil, false
 	}
 	domain, mapping := p.optimizer.copyWithNewIDs(p.outerRows)
-	e := lateralInliner{p.optimizer, OutputSet(domain)}
+	e := lateralInliner{p.optimizer, OutputSet(domain), p.pinsConditions || containsAggregate(r)}
 	inlined, ok := e.inline(domain, renameColumns(r, mapping))
 	if !ok {
 		return nil, false
@@ -58,6 +58,11 @@ func (p *decorrelator) joinDomain(r Rel) (Rel, bool) {
 		p.conds = append(p.conds, &Expr{Op: Compare, Type: Boolean, Args: []*Expr{ColumnRef(mapping[id], t), ColumnRef(id, t)}})
 	}
 	return inlined, true
+}
+
+func containsAggregate(r Rel) bool {
+	_, is := r.(*Aggregate)
+	return is || slices.ContainsFunc(r.Inputs(), containsAggregate)
 }
 
 // notNullKey returns a unique key of an operator whose columns are never null, nil if there is none.

@@ -110,7 +110,9 @@ func (r *Join) push(ctx context.Context, conds []*Expr, nullRejected ColumnSet) 
 	}
 	if c.Kind == Inner {
 		if !c.Lateral {
-			c.Left, c.Right = pullUpConditions(c.Left, &on), pullUpConditions(c.Right, &on)
+			safe, others := splitSafe(on) // those from below may guard the others
+			c.Left, c.Right = pullUpConditions(c.Left, &safe), pullUpConditions(c.Right, &safe)
+			on = slices.Concat(safe, others)
 		}
 		on, conds = append(on, conds...), nil
 		on = append(on, impliedConditions(ctx, on, equalitiesBelow(c.Right, equalitiesBelow(c.Left, nil)))...)
@@ -145,7 +147,7 @@ func (r *Join) push(ctx context.Context, conds []*Expr, nullRejected ColumnSet) 
 		right = append(right, more...)
 	}
 	c.Right, c.On = push(ctx, c.Right, right, unmatchedIfNull), nil
-	if on = append(on, volatile...); len(on) > 0 {
+	if on = append(safeFirst(on), volatile...); len(on) > 0 {
 		c.On = Conjunction(on)
 	}
 	return addFilter(c, conds)
@@ -281,7 +283,7 @@ func IsCheapConstant(e *Expr) bool {
 }
 
 // impliedByDisjunction returns conditions on a single side that follow from an OR: (a and b) or (c and d) implies a or
-// c, where a and c refer to one side. The OR itself must still be tested.
+// c, where a and c refer to one side. The OR itself must still be tested. It leaves out conditions that can fail, which the other side may guard.
 func impliedByDisjunction(on []*Expr, sides ...ColumnSet) (list []*Expr) {
 	for _, e := range on {
 		if e.Op != Or || len(e.Args) > maxSame {
@@ -296,7 +298,7 @@ func impliedByDisjunction(on []*Expr, sides ...ColumnSet) (list []*Expr) {
 			implied := &Expr{Op: Or, Type: Boolean, At: e.At}
 			for _, a := range e.Args {
 				sideConds, _ := splitConditions(Conjuncts(a), func(refs ColumnSet) bool { return refs.Intersects(side) && !refs.Intersects(other) })
-				sideConds = slices.DeleteFunc(sideConds, ContainsSubquery)
+				sideConds, _ = splitSafe(sideConds)
 				if len(sideConds) == 0 {
 					implied = nil
 					break
@@ -425,5 +427,5 @@ func addFilter(r Rel, conds []*Expr) Rel {
 	if len(list) == 0 || isEmpty(r) {
 		return r
 	}
-	return &Filter{r, Conjunction(list)}
+	return &Filter{r, Conjunction(safeFirst(list))}
 }

@@ -215,7 +215,6 @@ func (o *optimizer) join(r *Join) Rel {
 	left, right := isEmpty(c.Left), isEmpty(c.Right) || neverMatches
 	switch {
 	case r.Kind == Full:
-		return &c
 	case left, right && (r.Kind == Inner || r.Kind == Semi):
 		return emptyRel(&c)
 	case right && r.Kind == Anti:
@@ -227,7 +226,7 @@ func (o *optimizer) join(r *Join) Rel {
 }
 
 // projectLate moves projections from the inputs of a join above it, if the join condition does not need the
-// computed columns. Joins are then adjacent, and can be reordered.
+// computed columns. Joins are then adjacent, and can be reordered. If only some columns can move, it moves those that can fail.
 func (r *Join) projectLate() Rel {
 	var on ColumnSet
 	if r.On != nil {
@@ -236,20 +235,24 @@ func (r *Join) projectLate() Rel {
 	if r.Lateral {
 		on.addRelReferences(r.Right)
 	}
-	movable := func(side Rel) *Project {
+	movable := func(side Rel, isPadded bool) *Project {
 		p, ok := side.(*Project)
-		if !ok || slices.ContainsFunc(p.Columns, func(c Computed) bool {
-			return ContainsSubquery(c.Expr) || IsVolatile(c.Expr) || on.Has(c.ID) && (c.Expr.Op != Column || c.Expr.ID != c.ID)
-		}) {
+		if !ok {
 			return nil
+		}
+		if isPadded || slices.ContainsFunc(p.Columns, func(c Computed) bool {
+			return ContainsSubquery(c.Expr) || IsVolatile(c.Expr) || (on.Has(c.ID) && (c.Expr.Op != Column || c.Expr.ID != c.ID))
+		}) {
+			return p.failingAboveJoin(on, isPadded)
 		}
 		return p
 	}
-	left, right := movable(r.Left), (*Project)(nil)
-	if r.Kind == Inner {
-		right = movable(r.Right)
+	hasRightColumns := r.Kind != Semi && r.Kind != Anti
+	left, right := movable(r.Left, r.Kind == Full), (*Project)(nil)
+	if hasRightColumns {
+		right = movable(r.Right, r.Kind != Inner)
 	}
-	if left == nil && right == nil || r.Kind == Full {
+	if left == nil && right == nil {
 		return r
 	}
 	c := *r
@@ -262,7 +265,7 @@ func (r *Join) projectLate() Rel {
 		case side.p != nil:
 			above.Columns = append(above.Columns, side.p.Columns...)
 			*side.in = side.p.Input
-		case r.Kind == Inner || r.Kind == Left || side.in == &c.Left:
+		case hasRightColumns || side.in == &c.Left:
 			for _, id := range (*side.in).Outputs() {
 				above.Columns = append(above.Columns, Computed{id, ColumnRef(id, ColumnType(*side.in, id))})
 			}
@@ -275,7 +278,9 @@ func (r *Join) projectLate() Rel {
 // computes volatile arguments in a projection below, and drops an aggregate that only removes duplicates if there are
 // none.
 func (o *optimizer) aggregate(r *Aggregate) Rel {
-	c := o.hoistVolatileArguments(&Aggregate{Input: o.simplify(r.Input), Aggs: mapAggs(r.Aggs, o.expr), One: r.One})
+	c := &Aggregate{Input: o.simplify(r.Input), Aggs: mapAggs(r.Aggs, o.expr), One: r.One}
+	o.guardArguments(c)
+	c = o.hoistVolatileArguments(c)
 	inputColumns := OutputSet(c.Input)
 	for _, id := range r.Group {
 		if id = o.resolveAlias(id); !inputColumns.Has(id) { // an outer column is constant and need not be grouped by

@@ -13,7 +13,10 @@ import (
 //   - in any other condition, unless the statement can change the session. See also distribute_stable.go.
 
 // changesSession reports whether a plan can change what a stable function returns while it runs.
-func changesSession(r Rel) bool { return CallsBelow(r)&(CallsWriter|CallsEffect|CallsNextval) != 0 }
+func changesSession(r Rel) bool { return CallsBelow(r)&ChangesSession != 0 }
+
+// changesSessionBy is changesSession for an expression.
+func changesSessionBy(e *Expr) bool { return CallsOf(e)&ChangesSession != 0 }
 
 // mapStableCalls returns an expression in which change has modified a copy of each stable user-defined function. It skips subqueries.
 func mapStableCalls(e *Expr, change func(call *Expr)) *Expr {

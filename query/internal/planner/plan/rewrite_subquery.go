@@ -32,7 +32,7 @@ func (o *optimizer) subquery(e *Expr) *Expr {
 	}
 	if p, ok := e.Sub.(*Project); ok && e.Op == Scalar {
 		if v, ok := p.Input.(*Values); ok && len(v.Rows) == 1 && len(v.Columns) == 0 && !IsVolatile(p.Columns[0].Expr) {
-			return fold(callingOnce(p.Columns[0].Expr))
+			return fold(markSubqueryCalls(callingOnce(p.Columns[0].Expr)))
 		}
 	}
 	return e

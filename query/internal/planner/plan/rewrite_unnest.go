@@ -17,7 +17,7 @@ import (
 //     raises its error for a second row at run time.
 //   - EXISTS elsewhere becomes the scalar subquery count(*) > 0.
 //
-// A subquery stays if a join could make it fail (rewrite_guards.go), or if one seek finds its value (distribute_seek.go).
+// A subquery stays if a join could make it fail (rewrite_decorrelate_guards.go), or if one seek finds its value (distribute_seek.go).
 
 // countAll is the aggregate count(*).
 var countAll = function.Aggregates("count")[0]
@@ -148,11 +148,12 @@ func (o *optimizer) subqueryToSemiJoin(in Rel, c *Expr) (Rel, bool) {
 	}
 	// Columns of queries further out count as outer columns as well.
 	p := &decorrelator{optimizer: o, outer: unionOf(OutputSet(in), OuterColumns(c.Sub)), outerRows: in, ignoreDuplicates: true}
+	p.domain, p.pinsConditions = in, c.Op != Exists
 	equal := c.Op == AnyOf && c.Test == Equal || c.Op == AllOf && c.Test == NotEqual
 	if !equal && !p.isCorrelated(c.Sub) {
 		return nil, false // an uncorrelated subquery runs once, and there is no join key
 	}
-	if c.Op != Exists && mayReject(c.Sub, true) && p.isCorrelated(c.Sub) || !o.mayAddJoin() {
+	if !o.mayAddJoin() {
 		return nil, false
 	}
 	var x *Expr
@@ -170,7 +171,7 @@ func (o *optimizer) subqueryToSemiJoin(in Rel, c *Expr) (Rel, bool) {
 		return newJoin(kind, in, right, p.conds), true
 	}
 	id := sub.Outputs()[0]
-	y := Substitute(ColumnRef(id, ColumnType(sub, id)), p.deferred)
+	y := p.pin(Substitute(ColumnRef(id, ColumnType(sub, id)), p.deferred))
 	if c.Op == AllOf {
 		return o.allToAntiJoin(in, right, c, x, y, p.conds)
 	}
@@ -237,20 +238,19 @@ func (o *optimizer) joinSubqueries(in *Rel, e *Expr) *Expr {
 	if !ContainsSubquery(e) {
 		return e
 	}
-	guarded := guardsSubquery(e)
-	return e.Rewrite(func(e *Expr) *Expr {
-		if e.Sub != nil && (IsVolatile(e) || mayReject(e.Sub, guarded) || guarded && CallsBelow(e.Sub)&CallsReader != 0) {
+	return mapGuardedSubqueries(e, nil, map[ID]*Expr{}, func(e *Expr, g guard) *Expr {
+		if IsVolatile(e) {
 			return e
 		}
 		switch e.Op {
 		case Scalar:
-			if n := o.joinScalar(in, e.Sub, e.Type); n != nil {
+			if n := o.joinScalar(in, e.Sub, e.Type, g); n != nil {
 				return n
 			}
 		case Exists:
 			// EXISTS is count(*) > 0.
 			count := &Aggregate{Input: e.Sub, Aggs: []Aggregation{{ID: o.newID(), Func: countAll, testsExistence: true}}, One: true}
-			if n := o.joinScalar(in, count, value.Type{Kind: value.Int8}); n != nil {
+			if n := o.joinScalar(in, count, value.Type{Kind: value.Int8}, g); n != nil {
 				zero := &Expr{Op: Constant, Type: n.Type, Value: value.NewInt(value.Int8, 0)}
 				return &Expr{Op: Compare, Type: Boolean, Test: Greater, Args: []*Expr{n, zero}, At: e.At}
 			}
@@ -262,19 +262,36 @@ func (o *optimizer) joinSubqueries(in *Rel, e *Expr) *Expr {
 // joinScalar joins a scalar subquery to an operator by a left join, and returns the expression that replaces it. It
 // updates *in. If no rule decorrelates the subquery, it tries aggregateAfterJoin, and then a copy of the outer rows
 // (joinDomain). It returns nil if the subquery is uncorrelated, cannot be decorrelated, or may have several rows.
-func (o *optimizer) joinScalar(in *Rel, sub Rel, t value.Type) *Expr {
+func (o *optimizer) joinScalar(in *Rel, sub Rel, t value.Type, g guard) *Expr {
 	interrupt.Check(o.ctx)
-	p := &decorrelator{optimizer: o, outer: unionOf(OutputSet(*in), OuterColumns(sub))}
-	if !p.isCorrelated(sub) || o.seeksNeighbor(*in, sub) || !o.mayAddJoin() {
+	start := decorrelator{optimizer: o, outer: unionOf(OutputSet(*in), OuterColumns(sub)), pinsConditions: true}
+	if !start.isCorrelated(sub) || o.seeksNeighbor(*in, sub) {
 		return nil
 	}
+	canFail := riskBelow(sub) >= g.threshold()
+	if (canFail && !g.allowsJoin(sub)) || !o.mayAddJoin() {
+		return nil
+	}
+	p := new(start)
+	if canFail {
+		p.guard = g
+		// Few outer rows are better joined first than read twice. A copy of correlated ones would keep the query around them from being joined.
+		if !isSingleRow(*in) && o.estimator.Rows(*in) > fewMatches && !isCorrelated(*in) {
+			p.domain = *in
+		}
+	}
+	start.guard = p.guard
 	sub, _ = o.copyWithNewIDs(sub)
 	right, ok := p.decorrelate(sub)
 	if !ok {
-		if v := o.aggregateAfterJoin(in, sub, t); v != nil {
+		if v := o.aggregateAfterJoin(in, sub, t, start.guard); v != nil {
 			return v
 		}
-		p = &decorrelator{optimizer: o, outer: p.outer, outerRows: *in}
+		p = new(start)
+		p.outerRows, p.domain = *in, *in
+		if canFail {
+			p.outerRows = g.rowsOf(*in)
+		}
 		right, ok = p.decorrelate(sub)
 	}
 	if !ok || !p.hasAtMostOneMatch(right) {
@@ -283,6 +300,9 @@ func (o *optimizer) joinScalar(in *Rel, sub Rel, t value.Type) *Expr {
 	v, ok := p.joinedValue(right, sub.Outputs()[0], t)
 	if !ok {
 		return nil
+	}
+	if p.failsAlone { // a condition on the value must not make the join an inner one, which could read that side first
+		v = &Expr{Op: Case, Type: t, Args: []*Expr{{Op: IsNull, Type: Boolean, Args: []*Expr{v}}, {Op: Constant, Type: t}, v}}
 	}
 	*in = newJoin(Left, *in, right, p.conds)
 	return v
@@ -293,13 +313,13 @@ func (o *optimizer) joinScalar(in *Rel, sub Rel, t value.Type) *Expr {
 // that fails.
 //
 // This is the outer join method of Ganski and Wong, Optimization of Nested SQL Queries Revisited, 1987.
-func (o *optimizer) aggregateAfterJoin(in *Rel, sub Rel, t value.Type) *Expr {
+func (o *optimizer) aggregateAfterJoin(in *Rel, sub Rel, t value.Type, subqueryGuard guard) *Expr {
 	v := ColumnRef(sub.Outputs()[0], t)
 	if p, ok := sub.(*Project); ok {
 		v, sub = p.Columns[0].Expr, p.Input
 	}
 	if f, ok := sub.(*Filter); ok {
-		v, sub = &Expr{Op: Case, Type: t, Args: []*Expr{f.Cond, v, {Op: Constant, Type: t}}}, f.Input
+		v, sub = Conditional(f.Cond, v), f.Input
 	}
 	a, ok := sub.(*Aggregate)
 	group := (*in).Outputs()
@@ -307,7 +327,7 @@ func (o *optimizer) aggregateAfterJoin(in *Rel, sub Rel, t value.Type) *Expr {
 		return nil
 	}
 	a = o.withExplicitOrder(a)
-	p := &decorrelator{optimizer: o, outer: newColumnSet(group)}
+	p := &decorrelator{optimizer: o, outer: newColumnSet(group), guard: subqueryGuard, pinsConditions: true}
 	right, ok := p.decorrelate(a.Input)
 	if !ok || p.overNoRows != nil {
 		return nil
@@ -319,17 +339,25 @@ func (o *optimizer) aggregateAfterJoin(in *Rel, sub Rel, t value.Type) *Expr {
 		marked.Columns = append(marked.Columns, Computed{id, ColumnRef(id, ColumnType(right, id))})
 	}
 	own := OutputSet(right)
+	if len(subqueryGuard) > 0 {
+		p.conds = append(p.conds, subqueryGuard.protect(nil, constantFor(&Expr{Type: Boolean}, value.NewBool(true))))
+	}
 	c := &Aggregate{Input: newJoin(Left, *in, marked, p.conds), Group: group, Aggs: slices.Clone(a.Aggs)}
 	for i := range c.Aggs {
 		g := &c.Aggs[i]
 		g.Args = MapExprs(g.Args, func(e *Expr) *Expr { return Substitute(e, p.deferred) })
 		g.Order = mapKeys(g.Order, func(e *Expr) *Expr { return Substitute(e, p.deferred) })
-		if slices.ContainsFunc(g.Args, func(e *Expr) bool { return nullPropagating(e).Intersects(own) }) {
+		if g.Filter != nil {
+			g.Filter = Substitute(g.Filter, p.deferred)
+		}
+		ignoresNulls := slices.ContainsFunc(g.Args, func(e *Expr) bool { return nullPropagating(e).Intersects(own) })
+		EachExpr(&Aggregate{Aggs: c.Aggs[i : i+1]}, func(e *Expr) { ignoresNulls = ignoresNulls && (!CanFail(e) || passesNulls(e, own)) })
+		if ignoresNulls {
 			continue
 		}
 		counts := ColumnRef(mark, Boolean)
 		if g.Filter != nil {
-			counts = Conjunction([]*Expr{counts, Substitute(g.Filter, p.deferred)})
+			counts = Conditional(counts, g.Filter)
 		}
 		g.Filter = counts
 	}
@@ -346,8 +374,8 @@ func (p *decorrelator) joinedValue(right Rel, id ID, t value.Type) (*Expr, bool)
 	}
 	own := OutputSet(right)
 	if deferred := p.deferred[id]; deferred != nil {
-		v = deferred
-		if IsNullConstant(defaultValue) && nullPropagating(v).Intersects(own) {
+		v = p.pin(deferred) // or a condition on the value could take it below the join
+		if IsNullConstant(defaultValue) && passesNulls(deferred, own) {
 			return v, true
 		}
 	} else if IsNullConstant(defaultValue) {
@@ -376,7 +404,7 @@ func (o *optimizer) unnestLateral(r *Join) Rel {
 	if r.Sequenced || Volatile(r.Right) {
 		return r
 	}
-	p := &decorrelator{optimizer: o, outer: OutputSet(r.Left)}
+	p := &decorrelator{optimizer: o, outer: OutputSet(r.Left), domain: r.Left}
 	right, ok := p.decorrelate(r.Right)
 	if !ok || p.overNoRows != nil && r.Kind != Inner && r.On != nil {
 		return o.inlineLateral(r)
@@ -385,13 +413,15 @@ func (o *optimizer) unnestLateral(r *Join) Rel {
 	if r.On != nil {
 		on = Conjuncts(r.On)
 	}
-	if p.overNoRows == nil && p.deferred == nil {
+	if p.overNoRows == nil && len(p.deferred) == 0 {
 		return newJoin(r.Kind, r.Left, right, append(p.conds, on...))
 	}
 	// The value of some columns is computed after the join, so the join needs other column IDs.
-	p = &decorrelator{optimizer: o, outer: p.outer}
+	p = &decorrelator{optimizer: o, outer: p.outer, domain: r.Left}
 	sub, mapping := o.copyWithNewIDs(r.Right)
-	right, _ = p.decorrelate(sub)
+	if right, ok = p.decorrelate(sub); !ok { // the budget for copies is spent
+		return r
+	}
 	kind := r.Kind
 	if p.overNoRows != nil {
 		kind = Left // the aggregate returns a row for each left row
@@ -408,7 +438,7 @@ func (o *optimizer) unnestLateral(r *Join) Rel {
 				return r
 			}
 		} else if deferred := p.deferred[v.ID]; deferred != nil {
-			v = deferred
+			v = p.pin(deferred)
 		}
 		projection.Columns = append(projection.Columns, Computed{id, v})
 		substitution[id] = v

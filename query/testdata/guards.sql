@@ -1,0 +1,58 @@
+-- What can fail or has an effect meets no more rows than the text gives it.
+create table owner (id int primary key, k int, kind text, doc jsonb, n int, boss int);
+insert into owner select i, i % 8, case when i % 8 < 4 then 'list' else 'map' end, case when i % 8 < 4 then '[1, 2]' else '{"a": 1}' end::jsonb,
+  case when i % 8 < 4 then 4 else 0 end, 1 from generate_series(1, 100) i;
+create table item (id int primary key, k int, v text, big int, f float8, name text);
+insert into item select i, i % 8, case when i % 8 < 4 then i::text else 'bad' end, case when i % 8 < 4 then 1 else 2147483647 end,
+  case when i % 8 < 4 then 1 else 1e308 end, case when i % 8 < 4 then 'n' || i end from generate_series(1, 40) i;
+create table nobody (id int primary key, k int);
+-- A guard around a correlated subquery.
+select sum(case when kind = 'list' then (select sum(e::int) from jsonb_array_elements(doc) e) end) from owner;
+select count(*) from owner where kind = 'map' or exists (select from jsonb_array_elements_text(doc) e where e = '2');
+select sum(case when kind = 'map' then 0 else (select count(*) from jsonb_object_keys(doc -> 'x')) + (select count(*) from generate_series(1, 8, n)) end) from owner;
+select sum(coalesce(nullif(k / 4, 0), (select sum(i.big + 1) from item i where i.k = o.k))) from owner o;
+select sum(case when k < 4 then (select sum(f) from item i where i.k = o.k) end) from owner o;
+select count(case when k < 4 then (select jsonb_object_agg(name, id) from item i where i.k = o.k) end) from owner o;
+select sum(case when k < 4 then (select count(*) from item i where i.id = 8 / o.n) end) from owner o;
+select sum(case when (select max(big) from item i where i.k = o.k) = 1 then (select max(big * 2) from item i where i.k = o.k) end) from owner o;
+-- The correlation is a guard too.
+select sum((select sum(i.big * 2) from item i where i.k = o.k)) from owner o where k < 4;
+select (select sum(i.big * 2) from item i where i.k = o.k) from owner o where id = 1;
+select sum((select count(*) from item i where i.k = o.k and ln(2 - i.big) >= 0)) from owner o where k < 4;
+select sum((select count(*) from item i where o.n <> 0 and i.id = 8 / o.n)) from owner o;
+select sum((select i.big + 8 / o.n from item i where i.id = o.id and i.k < 4)) from owner o;
+select sum(l.s) from owner o, lateral (select sum(f) s from item i where i.k = o.k) l where o.k < 4;
+select count(*) from owner o where k < 4 and id in (select v::int from item i where i.k = o.k);
+select count(*) from owner o where k < 4 and id not in (select v::int from item i where i.k = o.k);
+-- The rows that get there still fail.
+select sum((select sum(i.big * 2) from item i where i.k = o.k)) from owner o;
+select sum((select count(*) from item i where i.k = o.k and v::int > 0)) from owner o;
+select sum(case when k < 5 then (select sum(f) from item i where i.k = o.k) end) from owner o;
+select count(*) from owner where id not in (select v::int from item);
+select coalesce(nullif(k, 7), (select id from item)) from owner;
+select count(*) from owner where k = (select id from item);
+select id from owner where id = (select id from item);
+-- No row needs the subquery.
+select sum(coalesce(boss, (select id from item))) from owner;
+select coalesce(boss, (select id from item)) from owner where id = 3;
+select count(*) from owner where boss = 1 or k = (select id from item);
+select count(*) from owner where kind = 'none' and k = (select id from item);
+select id from owner where (select count(*) from item) = 1 and id = (select id from item);
+select id from owner where boss = 1 or k = (select id from item) order by id limit 2;
+select (select max(v::int) from item) from nobody;
+select (select count(*) from item i where i.v::int = b.k) from nobody b;
+select count(*) from nobody where k not in (select v::int from item);
+update owner set boss = coalesce(boss, (select id from item)) where k = 1;
+-- FILTER comes before the arguments.
+select id, sum(8 / n) filter (where n > 0) over (order by id) from owner where id < 7 order by id;
+select string_agg(repeat(v::int::text, 2), ',' order by v::int) filter (where k < 4) from item;
+select sum((select sum(big + 1) from item i where i.k = o.k)) filter (where k < 4) from owner o;
+-- A select list waits for joins and limits.
+select sum(s.v) from owner o left join (select id, v::int v from item) s on s.id = o.id where o.kind = 'list';
+select count(s.v) from owner o full join (select id, k, v::int v from item) s on s.id = o.id where coalesce(s.k, 0) < 4;
+select count(s.z), count(s.v) from owner o left join (select id, coalesce(big - 1, 0) z, 1 / length(coalesce(name, 'x')) v from item) s on s.id = o.id;
+select 1 / (3 - x) from generate_series(1, 5) x limit 2;
+select x from generate_series(1, 5) x where 1 / (3 - x) >= 0 limit 2;
+select x from generate_series(1, 5) x where 1 / (3 - x) >= 0 limit 3;
+select count(*) from item where v::int > 0 and k < 4;
+select sum(((k = 1 and v::int > 0) or (k = 2 and v::int > 0))::int) from item;
