@@ -58,6 +58,37 @@ func TestArrayCastByCreatedCastIsRefused(t *testing.T) {
 	})
 }
 
+// Older nodes could not bind the view.
+func TestStoredRowSubqueriesWaitForTheirFormat(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWith(t, 2, 2, func(o *cluster.Options) { o.Format = meta.FormatRowSubqueries - 1 })
+		s := w.Sessions(t)[0]
+		const greatest = "select a from t where (a, b) >= all (select a, b from t)"
+		play(t, s, []step{
+			{"create table t (a int, b int)", nil}, {"insert into t values (1, 2), (2, 1)", nil}, {greatest, []string{"2"}},
+			{"create view others as select a from t where (a, b) not in (select b, a from t)", nil}, {"create view v as " + greatest, []string{"!0A000"}},
+		})
+		w.RaiseFormat(t, meta.FormatRowSubqueries)
+		play(t, s, []step{{"create view v as " + greatest, nil}})
+	})
+}
+
+// The subquery runs once for each row of its clause. PostgreSQL 15 can crash on this statement, so no script has it.
+func TestMergeAssignsColumnsOfOneSubquery(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		play(t, boot(t, 1, 0).Sessions(t)[0], []step{
+			{"create table t (id int primary key, a bigint, b text)", nil}, {"insert into t values (1), (2), (3)", nil},
+			{"create sequence one", nil}, {"create sequence two start 10", nil},
+			{`merge into t using (values (1), (2), (3), (4)) s (id) on t.id = s.id
+				when matched and s.id = 1 then update set (a, b) = (select nextval('one'), 'of ' || s.id)
+				when matched and s.id = 2 then update set (b, a) = (select 'of ' || t.id, nextval('two'))
+				when not matched then insert (id) values (s.id)`, nil},
+			{"select a, b from t where a is not null order by id", []string{"1|of 1", "10|of 2"}},
+			{"select nextval('one'), nextval('two')", []string{"2|11"}},
+		})
+	})
+}
+
 // Older nodes would give an index other entries.
 func TestStoredArrayCastsWaitForTheirFormat(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

@@ -28,8 +28,7 @@
 //
 // A subquery or LATERAL item that the optimizer has not turned into a join runs for each outer row.
 // Parts of it that do not depend on the outer row run once, and a spool keeps their rows, as it does
-// those of a WITH query: see sharedQuery. ANY
-// and ALL of an uncorrelated subquery are evaluated with a hash table of its rows.
+// those of a WITH query: see sharedQuery. For ANY and ALL of an uncorrelated subquery, see subqueryValues.
 //
 // # Top N
 //
@@ -56,6 +55,7 @@
 //   - A window partition is written in pages, of which functions load those where a frame begins and
 //     ends.
 //   - A spool writes the pages for which it has no memory.
+//   - The rows of a subquery for IN become a hash file: see keySet.
 //   - Cached results of subqueries are dropped and computed again.
 //
 // A batch ends at about 1 MiB of texts, or after one row that is wider. Expressions that build long texts are

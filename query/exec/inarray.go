@@ -28,8 +28,8 @@ func (c *compiler) inArray(x *plan.Expr, args []expr) eval {
 			if err != nil {
 				return nil, err
 			}
-			known.known, known.share.r = true, r
-			known.members = elementSet(array.Value(int(rows[0])), kind, &known.share)
+			known.known = true
+			known.members = elementSet(r, test, array.Value(int(rows[0])), kind)
 		}
 		if known.members == nil {
 			return general(r, b, rows)
@@ -40,8 +40,7 @@ func (c *compiler) inArray(x *plan.Expr, args []expr) eval {
 		}
 		out := &r.scratch[to]
 		out.Reset(value.Bool, b.Rows)
-		known.members.compare(test, operands, rows, out)
-		return out, nil
+		return out, known.members.compare([]*batch.Vector{operands}, rows, out)
 	}
 }
 
@@ -49,20 +48,21 @@ func (c *compiler) inArray(x *plan.Expr, args []expr) eval {
 const maxListedElements = 4
 
 // elementSet returns the elements of an array for tests of equality. It returns nil if they are few, or do not fit in memory.
-func elementSet(array value.Value, kind value.Kind, keep *reservation) *subqueryValues {
+func elementSet(r *run, test *plan.Expr, array value.Value, kind value.Kind) *subqueryValues {
 	elements := array.ReadElements()
 	if elements.Len() <= maxListedElements {
 		return nil
 	}
-	m, v := &subqueryValues{table: newHashTable([]value.Kind{kind})}, new(batch.Vector)
+	m, v := newSubqueryValues(r, test, []value.Kind{kind}), new(batch.Vector)
 	for elements.Len() > 0 {
 		n := min(elements.Len(), batch.Size)
 		v.Reset(kind, n)
 		for i := range n {
 			v.Set(i, elements.Next())
 		}
-		if !m.add(v, batch.All(n), keep) {
-			keep.setReserved(0)
+		// The array is in memory anyway, so searching it beats failing for want of a disk.
+		if keys := m.members.all.keys; m.add([]*batch.Vector{v}, batch.All(n)) != nil || keys.pending != nil {
+			keys.setReserved(0)
 			return nil
 		}
 	}

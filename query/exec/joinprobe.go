@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/batch"
+	"github.com/phantomdb/phantomdb/query/internal/base/stats"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
@@ -200,6 +201,7 @@ func (p *joinProbe) nextPairs() (*batch.Batch, error) {
 	if n == 0 {
 		return nil, nil
 	}
+	stats.RevisitedRows.Add(int64(n))
 	p.fillPairs(p.pairLeft, p.pairRight)
 	rows := batch.All(n)
 	if alone {

@@ -148,7 +148,7 @@ type memo struct {
 	value   value.Value
 	results map[string]value.Value
 	members *subqueryValues // of an uncorrelated subquery
-	share   reservation     // memory of results or members
+	share   reservation     // memory of results
 	meter   buildMeter      // of an expression that builds texts
 	byCode  *codeMemo       // of an expression of a dictionary-encoded column
 }

@@ -14,8 +14,12 @@ func (c *rowCompiler) subquery(x *plan.Expr) rowExpr {
 		return nil
 	}
 	need, effects := needs{}, c.effects
+	var outputs []plan.ID
 	if x.Op != plan.Exists {
-		need[x.Sub.Outputs()[0]] = true
+		outputs = x.Sub.Outputs()[:max(len(x.Args), 1)]
+	}
+	for _, id := range outputs {
+		need[id] = true
 	}
 	operand, ok := c.assignments(x.Args)
 	rows := c.rel(x.Sub, need)
@@ -24,9 +28,9 @@ func (c *rowCompiler) subquery(x *plan.Expr) rowExpr {
 	}
 	// The flag of the state says that there was a row, and the result is in a slot.
 	state, result, enough, k := c.addState(), c.addSlots(1), new(enoughRows), kindOf(x.Type)
-	empty, column := value.NewBool(x.Op == plan.AllOf), -1
-	if x.Op != plan.Exists {
-		column = c.slotOf[x.Sub.Outputs()[0]]
+	empty, columns := value.NewBool(x.Op == plan.AllOf), make([]int, len(outputs))
+	for i, id := range outputs {
+		columns[i] = c.slotOf[id]
 	}
 	switch x.Op {
 	case plan.Exists:
@@ -40,16 +44,20 @@ func (c *rowCompiler) subquery(x *plan.Expr) rowExpr {
 			if r.states[state].flag {
 				return errSeveralRows()
 			}
-			r.slots[result], r.states[state].flag = asKind(r.slots[column], k), true
+			r.slots[result], r.states[state].flag = asKind(r.slots[columns[0]], k), true
 			return nil
 		}
 	default: // one row can decide; otherwise a null makes the result null
-		decides := x.Op == plan.AnyOf
+		decides, scratch := x.Op == plan.AnyOf, c.addSlots(len(columns))
 		rows.emit = func(r *rowRun) error {
-			switch left, v := r.slots[operand[0].slot], r.slots[column]; {
-			case left.IsNull() || v.IsNull():
+			left, right := r.slots[operand[0].slot:][:len(columns)], r.slots[scratch:][:len(columns)]
+			for i, slot := range columns {
+				right[i] = r.slots[slot]
+			}
+			switch passes := plan.CompareRows(x.Test, left, right); {
+			case passes.IsNull():
 				r.slots[result] = value.Value{}
-			case x.Test.Holds(value.Compare(left, v)) == decides:
+			case passes.Bool() == decides:
 				r.slots[result] = value.NewBool(decides)
 				return enough
 			}

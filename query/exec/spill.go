@@ -5,6 +5,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/internal/base/spill"
+	"github.com/phantomdb/phantomdb/query/internal/base/stats"
 )
 
 // A Disk is where runs write rows that do not fit in memory. Each run has its own file, which is
@@ -177,6 +178,7 @@ func (s *spillStream) read() cursor {
 		if out.Rows == 0 {
 			return nil, s.spiller.r.hold(&held, 0)
 		}
+		stats.RevisitedRows.Add(int64(out.Rows))
 		return &out, nil
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/phantomdb/phantomdb/query/batch"
+	"github.com/phantomdb/phantomdb/query/internal/base/stats"
 )
 
 // A spool keeps the rows of a query for any number of readers. It runs the query as far as one of them has asked.
@@ -109,6 +110,7 @@ func (r *spoolReader) next() (*batch.Batch, error) {
 		case r.page < len(r.pages) && r.row < r.pages[r.page].store.rows:
 			store, from := r.pages[r.page].store, r.row
 			r.row = store.rows
+			stats.RevisitedRows.Add(int64(store.rows - from))
 			return r.slice(store.columns, from, store.rows), nil
 		case r.page+1 < len(r.pages):
 			r.page, r.row = r.page+1, 0

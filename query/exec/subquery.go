@@ -2,6 +2,7 @@ package exec
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
@@ -17,7 +18,7 @@ var errDecided = errors.New("exec: the remaining rows are not needed")
 func (c *compiler) subquery(x *plan.Expr, l *layout) (expr, error) {
 	var result []plan.ID
 	if x.Op != plan.Exists {
-		result = x.Sub.Outputs()[:1]
+		result = x.Sub.Outputs()[:max(len(x.Args), 1)]
 	}
 	q, err := c.compileSubquery(x.Sub, result, l)
 	if err != nil {
@@ -43,7 +44,7 @@ func (c *compiler) subquery(x *plan.Expr, l *layout) (expr, error) {
 		case plan.Scalar:
 			return q.scalar(r, outer)
 		}
-		return q.anyOrAll(r, outer, x, values[len(q.outerColumns)])
+		return q.anyOrAll(r, outer, x, values[len(q.outerColumns):])
 	}
 	k := kindOf(x.Type)
 	if fixed && (q.shared == nil || len(x.Args) == 0) { // otherwise a set of the values serves all runs
@@ -63,8 +64,8 @@ func (c *compiler) subquery(x *plan.Expr, l *layout) (expr, error) {
 // compares with the set of its values.
 func (c *compiler) correlatedSubquery(x *plan.Expr, q *subquery, depends []expr, ask func(*run, []value.Value) (value.Value, error)) expr {
 	k, to, place, volatile := kindOf(x.Type), c.addVector(), c.addMemo(), plan.Volatile(x.Sub)
-	at1 := len(q.outerColumns) // index of the left operand
-	among := (x.Op == plan.AnyOf || x.Op == plan.AllOf) && q.isConstant() && depends[at1].kind == q.kinds[0]
+	at1 := len(q.outerColumns) // index of the first left operand
+	among := len(x.Args) > 0 && q.isConstant() && slices.EqualFunc(depends[at1:], q.kinds, func(e expr, k value.Kind) bool { return e.kind == k })
 	return expr{kind: k, eval: func(r *run, b *batch.Batch, rows []int32) (*batch.Vector, error) {
 		of, err := evalAll(depends, r, b, rows)
 		if err != nil {
@@ -74,15 +75,13 @@ func (c *compiler) correlatedSubquery(x *plan.Expr, q *subquery, depends []expr,
 		out.Reset(k, b.Rows)
 		set, home := q.memo(r, place)
 		if among && !set.known && len(rows) > 0 {
-			set.share.r = home
-			if set.members, err = q.collectValues(r, rowValues(of[:at1], rows[0]), &set.share); err != nil {
+			if set.members, err = q.collectValues(r, home, rowValues(of[:at1], rows[0]), x); err != nil {
 				return nil, err
 			}
 			set.known = true
 		}
 		if set.members != nil {
-			set.members.compare(x, of[at1], rows, out)
-			return out, nil
+			return out, set.members.compare(of[at1:], rows, out)
 		}
 		if known.results == nil {
 			known.results = map[string]value.Value{}
@@ -139,17 +138,18 @@ func (q *subquery) scalar(r *run, outer []value.Value) (v value.Value, err error
 	return v, err
 }
 
-// anyOrAll computes ANY or ALL for an outer row and the left operand. One row can decide; otherwise a null makes the
+// anyOrAll computes ANY or ALL for an outer row and the left operands. One row can decide; otherwise a null makes the
 // result null.
-func (q *subquery) anyOrAll(r *run, outer []value.Value, x *plan.Expr, left value.Value) (value.Value, error) {
+func (q *subquery) anyOrAll(r *run, outer []value.Value, x *plan.Expr, left []value.Value) (value.Value, error) {
 	decides, open := x.Op == plan.AnyOf, false
+	right := make([]value.Value, len(left))
 	err := q.run(r, outer, func(b *batch.Batch) error {
 		for _, i := range b.SelectedRows() {
-			v := b.Columns[0].Value(int(i))
-			switch {
-			case left.IsNull() || v.IsNull():
+			loadRow(right, b.Columns, i)
+			switch result := plan.CompareRows(x.Test, left, right); {
+			case result.IsNull():
 				open = true
-			case x.Test.Holds(value.Compare(left, v)) == decides:
+			case result.Bool() == decides:
 				return errDecided
 			}
 		}

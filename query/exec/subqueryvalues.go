@@ -8,102 +8,148 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// subqueryValues are the distinct values of an uncorrelated subquery with ANY, ALL or IN. A hash table answers =
-// and <>. The least or the greatest value answers the other comparisons.
+// subqueryValues has what ANY, ALL or IN needs of the rows of an uncorrelated subquery, so that the subquery runs once.
 type subqueryValues struct {
-	table     *hashTable
-	hasRows   bool // the subquery has rows
-	hasNull   bool // one of them is null
-	low, high value.Value
-	numbers   []int32
+	// test is that of ANY. ALL is NOT ANY of the negated test.
+	test    plan.Test
+	isAll   bool
+	hasRows bool
+	members *rowMembers // answers =; nil for other tests
+	bounds  rowBounds   // answers the other tests
 }
 
-// collectValues runs the subquery and collects its values. It returns nil if they do not fit in memory.
-func (q *subquery) collectValues(r *run, outer []value.Value, keep *reservation) (*subqueryValues, error) {
-	m := &subqueryValues{table: newHashTable(q.kinds[:1])}
-	err := q.run(r, outer, func(b *batch.Batch) error {
-		if !m.add(b.Columns[0], b.SelectedRows(), keep) {
-			return errTooLarge
-		}
-		return nil
-	})
-	if err != nil {
-		keep.setReserved(0)
-		if err == errTooLarge { //nolint:errorlint // returned by visit, and not wrapped
-			return nil, nil
-		}
-		return nil, err
+// newSubqueryValues returns the values of a subquery without rows for x, which is ANY or ALL. Their memory belongs to r.
+func newSubqueryValues(r *run, x *plan.Expr, kinds []value.Kind) *subqueryValues {
+	m := &subqueryValues{test: x.Test, isAll: x.Op == plan.AllOf}
+	if m.isAll {
+		m.test = m.test.Not()
 	}
-	for i := range m.table.count {
-		v := m.table.keys[0].Value(i)
-		if i == 0 || value.Compare(v, m.low) < 0 {
-			m.low = v
-		}
-		if i == 0 || value.Compare(v, m.high) > 0 {
-			m.high = v
-		}
+	if m.test == plan.Equal {
+		m.members = newRowMembers(r, kinds)
 	}
-	return m, nil
+	return m
 }
 
-// add adds some values, and reports whether they fit in memory.
-func (m *subqueryValues) add(v *batch.Vector, all []int32, keep *reservation) bool {
-	rows := nonNull(all, v)
-	m.hasRows, m.hasNull = true, m.hasNull || len(rows) < len(all)
-	m.growNumbers(v.Len())
-	m.table.lookup([]*batch.Vector{v}, rows, m.numbers, true)
-	return keep.tryGrowTo(m.table.bytesAfterBatch())
-}
-
-// growNumbers grows the buffer for the key numbers of a batch.
-func (m *subqueryValues) growNumbers(rows int) {
-	if len(m.numbers) < rows {
-		m.numbers = make([]int32, max(rows, batch.Size))
+// collectValues runs the subquery of x and collects its rows, in the memory of home.
+func (q *subquery) collectValues(r, home *run, outer []value.Value, x *plan.Expr) (*subqueryValues, error) {
+	m := newSubqueryValues(home, x, q.kinds)
+	err := q.run(r, outer, func(b *batch.Batch) error { return m.add(b.Columns, b.SelectedRows()) })
+	if err == nil && m.members != nil {
+		err = m.members.all.keys.finish()
 	}
+	return m, err
 }
 
-// compare computes ANY or ALL for the left operands in v.
-func (m *subqueryValues) compare(x *plan.Expr, v *batch.Vector, rows []int32, out *batch.Vector) {
-	is := func(b bool) int64 { return map[bool]int64{true: 1}[b] }
-	decided, otherwise := is(x.Op == plan.AnyOf), is(x.Op == plan.AllOf)
-	if !m.hasRows {
+// add adds at least one row.
+func (m *subqueryValues) add(columns []*batch.Vector, rows []int32) error {
+	m.hasRows = true
+	if m.members != nil {
+		return m.members.all.add(columns, rows)
+	}
+	m.bounds.add(m.test, columns, rows)
+	return nil
+}
+
+// compare computes ANY or ALL for some rows of the left operands.
+func (m *subqueryValues) compare(operands []*batch.Vector, rows []int32, out *batch.Vector) (err error) {
+	for _, i := range rows {
+		out.Ints[i] = 0
+	}
+	switch {
+	case !m.hasRows:
+	case m.members != nil:
+		err = m.members.anyEqual(operands, rows, out)
+	default:
+		m.bounds.anyPasses(m.test, operands, rows, out)
+	}
+	if m.isAll {
 		for _, i := range rows {
-			out.Ints[i] = otherwise
+			out.Ints[i] ^= 1
 		}
-		return
 	}
-	some := propagateNulls(out, rows, v)
-	if m.growNumbers(out.Len()); m.table.count > 0 {
-		m.table.lookup([]*batch.Vector{v}, some, m.numbers, false)
+	return err
+}
+
+// rowBounds are two rows that stand for all rows of a subquery in ANY, for a test other than =.
+//
+//   - For <> they have the least and the greatest value of each column: a field differs from some value if it differs from one of these.
+//   - For < and <= both are the greatest row. In the first, nulls are less than all values, so it passes the test if any row does. In the
+//     second they are greater, so the test is false for it only if it is false for all rows. For > and >= the order is reversed.
+type rowBounds struct {
+	rows    [2][]value.Value
+	hasNull bool
+}
+
+func (s *rowBounds) add(test plan.Test, columns []*batch.Vector, rows []int32) {
+	s.hasNull = s.hasNull || len(nonNull(rows, columns...)) < len(rows)
+	if s.rows[0] == nil {
+		s.rows = [2][]value.Value{rowValues(columns, rows[0]), rowValues(columns, rows[0])}
 	}
-	test := x.Test
-	if x.Op == plan.AllOf { // ALL is false if the negated test is true for a value
-		test = test.Not()
+	direction := 1
+	if test.Holds(1) {
+		direction = -1
 	}
-	for _, i := range some {
-		switch {
-		case m.table.count > 0 && m.anyPasses(test, v, i):
-			out.Ints[i] = decided
-		case m.hasNull:
-			out.SetNull(int(i))
-		default:
-			out.Ints[i] = otherwise
+	row := make([]value.Value, len(columns))
+	for _, i := range rows {
+		loadRow(row, columns, i)
+		for n, sign := range [2]int{-1, 1} {
+			bound := s.rows[n]
+			if test == plan.NotEqual {
+				widenColumns(bound, row, sign)
+			} else if slices.CompareFunc(row, bound, func(a, b value.Value) int { return compareWithNulls(a, b, direction, sign) }) > 0 {
+				copy(bound, row)
+			}
 		}
 	}
 }
 
-// anyPasses reports whether the test is true for the left operand in row i and at least one of the values.
-func (m *subqueryValues) anyPasses(test plan.Test, v *batch.Vector, i int32) bool {
-	there := m.numbers[i] >= 0
-	switch test {
-	case plan.Equal:
-		return there
-	case plan.NotEqual:
-		return m.table.count > 1 || !there
-	case plan.Less, plan.LessEqual:
-		return test.Holds(value.Compare(v.Value(int(i)), m.high))
+// widenColumns replaces each value of bound that is null, or beyond which that of row lies in a direction: -1 for less, 1 for greater.
+func widenColumns(bound, row []value.Value, direction int) {
+	for i, v := range row {
+		if compareWithNulls(v, bound[i], direction, -1) > 0 {
+			bound[i] = v
+		}
 	}
-	return test.Holds(value.Compare(v.Value(int(i)), m.low))
+}
+
+// compareWithNulls compares two values in a direction, 1 or -1. nullOrder is the result for a null and another value.
+func compareWithNulls(a, b value.Value, direction, nullOrder int) int {
+	switch {
+	case a.IsNull() && b.IsNull():
+		return 0
+	case a.IsNull():
+		return nullOrder
+	case b.IsNull():
+		return -nullOrder
+	}
+	return direction * value.Compare(a, b)
+}
+
+func loadRow(to []value.Value, columns []*batch.Vector, row int32) {
+	for i, v := range columns {
+		to[i] = v.Value(int(row))
+	}
+}
+
+// anyPasses sets the results that are true or null.
+func (s *rowBounds) anyPasses(test plan.Test, operands []*batch.Vector, rows []int32, out *batch.Vector) {
+	left := make([]value.Value, len(operands))
+	for _, i := range rows {
+		loadRow(left, operands, i)
+		passes, isOpen := false, test == plan.NotEqual && s.hasNull
+		for _, bound := range s.rows {
+			result := plan.CompareRows(test, left, bound)
+			if passes = !result.IsNull() && result.Bool(); passes {
+				break
+			}
+			isOpen = isOpen || result.IsNull()
+		}
+		if passes {
+			out.Ints[i] = 1
+		} else if isOpen {
+			out.SetNull(int(i))
+		}
+	}
 }
 
 // isConstant reports whether the subquery is uncorrelated: its result is the same for all outer rows.

@@ -91,10 +91,10 @@ func (e *evaluator) caseExpr(x *plan.Expr) (value.Value, error) {
 
 // subquery evaluates EXISTS, a scalar subquery, or ANY or ALL over a subquery.
 func (e *evaluator) subquery(x *plan.Expr) (value.Value, error) {
-	left := null
-	if len(x.Args) > 0 {
+	left := make([]value.Value, len(x.Args))
+	for i, a := range x.Args {
 		var err error
-		if left, err = e.eval(x.Args[0]); err != nil {
+		if left[i], err = e.eval(a); err != nil {
 			return null, err
 		}
 	}
@@ -122,10 +122,10 @@ func (e *evaluator) subquery(x *plan.Expr) (value.Value, error) {
 	}
 	decides, open := x.Op == plan.AnyOf, false
 	for _, r := range list {
-		switch {
-		case left.IsNull() || r[0].IsNull():
+		switch result := plan.CompareRows(x.Test, left, r); {
+		case result.IsNull():
 			open = true
-		case x.Test.Holds(value.Compare(left, r[0])) == decides:
+		case result.Bool() == decides:
 			return value.NewBool(decides), nil
 		}
 	}

@@ -23,6 +23,7 @@ func Expression(n *pgquery.Node) (string, error) {
 
 // Statement returns a statement as SQL that parses to the same tree.
 func Statement(n *pgquery.Node) (string, error) {
+	n = withFirstSources(n)
 	text, err := deparseAs(n, n)
 	if err != nil {
 		text, err = deparseAs(unambiguous(n), n)
@@ -31,6 +32,32 @@ func Statement(n *pgquery.Node) (string, error) {
 		return "", fmt.Errorf("parse: write a statement: %w", err)
 	}
 	return text, nil
+}
+
+// withFirstSources returns a tree in which all items of SET (a, b) = ... have the right side of the first. The grammar gives each a copy, but
+// only the first is bound and written.
+func withFirstSources(tree *pgquery.Node) *pgquery.Node {
+	assignments := func(tree *pgquery.Node) (list []*pgquery.MultiAssignRef) {
+		Walk(tree.ProtoReflect(), func(n any) bool {
+			m, ok := n.(*pgquery.MultiAssignRef)
+			if ok {
+				list = append(list, m)
+			}
+			return !ok // a right side changes no rows
+		})
+		return list
+	}
+	if assignments(tree) == nil {
+		return tree
+	}
+	tree = proto.CloneOf(tree)
+	list := assignments(tree)
+	for i, m := range list {
+		if m.Colno > 1 {
+			m.Source = list[i-1].Source
+		}
+	}
+	return tree
 }
 
 // emptyTree has the version number that the deparser requires.

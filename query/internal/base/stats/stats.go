@@ -11,4 +11,7 @@ var (
 	MirrorScans atomic.Int64
 	// MirrorRows counts the rows that these scans have read.
 	MirrorRows atomic.Int64
+	// RevisitedRows counts the work on rows that a statement has read before: the pairs that its joins form, and the rows that it reads
+	// back from a spool or a temporary file.
+	RevisitedRows atomic.Int64
 )

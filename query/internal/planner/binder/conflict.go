@@ -59,7 +59,7 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 	}
 	b.names.addTargetRow(stmt.Relation, in.sources[0])
 	b.names.addExcludedRow(stmt.Relation, in.sources[1])
-	next, err := b.assignments(t, in, clause.TargetList)
+	next, records, err := b.assignments(t, in, clause.TargetList)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func (b *binder) bindOnConflict(t *catalog.Table, s *scope, stmt *pgquery.Insert
 		rel = &plan.Filter{Input: rel, Cond: cond}
 	}
 	c := &Conflict{Keys: keys, target: target}
-	c.Update, err = b.buildChange(&Change{Table: t}, rel, existing.columns, next, s, stmt.Relation, stmt.ReturningList)
+	c.Update, err = b.buildChange(&Change{Table: t}, withComputed(rel, records), existing.columns, next, s, stmt.Relation, stmt.ReturningList)
 	if err != nil {
 		return nil, err
 	}

@@ -72,6 +72,9 @@ func (c *formatChecker) statement(s *boundStatement, sql string) {
 	for _, r := range s.plans {
 		c.rel(r, sql)
 	}
+	if s.binder.laterRowForm != "" {
+		c.note(meta.FormatRowSubqueries, s.binder.laterRowForm)
+	}
 	parse.Walk(s.tree.ProtoReflect(), func(n any) bool {
 		if f, ok := n.(*pgquery.FuncCall); ok && s.binder.calls[f].candidate == nil && storedsql.PinOf(f) == 0 {
 			c.unlistedFunction(functionName(f))

@@ -51,11 +51,6 @@ func (b *binder) firstRowPerGroup(rel plan.Rel, on, order []plan.Key) plan.Rel {
 		w.By = append(w.By, k.Expr)
 	}
 	sorted := slices.Concat(on, w.Keys)
-	if b.repeated > 0 { // see makeDeterministic
-		for _, id := range rel.Outputs() {
-			sorted = append(sorted, plan.Key{Expr: b.unknownAsText(plan.ColumnRef(id, plan.ColumnType(rel, id)))})
-		}
-	}
 	number := value.Type{Kind: value.Int8}
 	w.Input, w.Funcs = &plan.Sort{Input: rel, Keys: sorted}, []plan.Windowed{{ID: b.newID(), Type: number, Name: "row_number", Frame: plan.DefaultFrame}}
 	one := &plan.Expr{Op: plan.Constant, Type: number, Value: value.NewInt(value.Int8, 1)}

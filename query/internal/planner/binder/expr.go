@@ -242,42 +242,27 @@ func (b *binder) param(p *pgquery.ParamRef) (*plan.Expr, error) {
 	return e, nil
 }
 
-// subquery binds a subquery in an expression: scalar, EXISTS, ARRAY, and IN, ANY or ALL. It rewrites (a,
-// b) IN (SELECT ...) with EXISTS: see rowInSubquery.
+// subquery binds a subquery in an expression: scalar, EXISTS, ARRAY, and IN, ANY or ALL.
 //
 // The subquery is bound with s as its outer scope, so references to outer columns need no special form. The optimizer
 // finds them by their IDs.
 func (b *binder) subquery(s *scope, l *pgquery.SubLink) (*plan.Expr, error) {
 	at := b.positionOf(l.Location)
-	if l.Testexpr.GetRowExpr() != nil {
-		exists, err := b.rowInSubquery(l, false)
-		if err != nil {
-			return nil, err
-		}
-		return b.expr(s, exists)
-	}
 	rel, out, err := b.query(s, l.Subselect.GetSelectStmt(), queryOptions{})
 	if err != nil {
 		return nil, err
 	}
-	if l.SubLinkType == pgquery.SubLinkType_EXISTS_SUBLINK {
+	switch {
+	case l.SubLinkType == pgquery.SubLinkType_EXISTS_SUBLINK:
 		return &plan.Expr{Op: plan.Exists, Type: plan.Boolean, Sub: rel, At: at}, nil
-	}
-	if l.SubLinkType != pgquery.SubLinkType_EXPR_SUBLINK && l.SubLinkType != pgquery.SubLinkType_ANY_SUBLINK && l.SubLinkType != pgquery.SubLinkType_ALL_SUBLINK && l.SubLinkType != pgquery.SubLinkType_ARRAY_SUBLINK {
+	case l.SubLinkType == pgquery.SubLinkType_ANY_SUBLINK, l.SubLinkType == pgquery.SubLinkType_ALL_SUBLINK:
+		return b.anyOfQuery(s, l, rel, out)
+	case l.SubLinkType != pgquery.SubLinkType_EXPR_SUBLINK && l.SubLinkType != pgquery.SubLinkType_ARRAY_SUBLINK:
 		return nil, b.unsupported(l, "this kind of subquery")
-	}
-	if len(out) != 1 {
-		text := "subquery must return only one column"
-		if l.SubLinkType == pgquery.SubLinkType_ANY_SUBLINK || l.SubLinkType == pgquery.SubLinkType_ALL_SUBLINK {
-			text = "subquery has too many columns"
-		}
-		return nil, sqlstate.New(sqlstate.SyntaxError, "%s", text).At(at)
-	}
-	if l.SubLinkType == pgquery.SubLinkType_ARRAY_SUBLINK {
+	case len(out) != 1:
+		return nil, sqlstate.New(sqlstate.SyntaxError, "subquery must return only one column").At(at)
+	case l.SubLinkType == pgquery.SubLinkType_ARRAY_SUBLINK:
 		return b.arraySubquery(rel, out[0], at)
 	}
-	if l.SubLinkType == pgquery.SubLinkType_EXPR_SUBLINK {
-		return &plan.Expr{Op: plan.Scalar, Type: out[0].typ, Sub: rel, At: at}, nil
-	}
-	return b.anyOfQuery(s, l, rel, out[0])
+	return &plan.Expr{Op: plan.Scalar, Type: out[0].typ, Sub: rel, At: at}, nil
 }

@@ -112,9 +112,6 @@ func (b *binder) fromQuery(s *scope, r *pgquery.RangeSubselect, locks *lockingQu
 		visible = &scope{outer: s.outer, ctes: s.ctes}
 	}
 	rel, out, err := b.query(visible, q, queryOptions{locks: locks.item(r.Alias.GetAliasname())})
-	if err == nil {
-		err = checkRowSubquery(r.Alias, out)
-	}
 	if err != nil {
 		return nil, nil, err
 	}

@@ -96,9 +96,8 @@ func (o *operation) between(x *pgquery.A_Expr) (*plan.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	symmetric := x.Kind == pgquery.A_Expr_Kind_AEXPR_BETWEEN_SYM || x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM
 	copies := 1 // additional copies of e in the plan
-	if symmetric {
+	if isSymmetric(x) {
 		copies = 3
 	}
 	if err := o.binder.countCopies(e, copies); err != nil {
@@ -113,46 +112,48 @@ func (o *operation) between(x *pgquery.A_Expr) (*plan.Expr, error) {
 			return nil, err
 		}
 	}
-	toLow, toHigh, ofBounds, ofOrders := ">=", "<=", plan.And, plan.Or
-	if x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN || x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM {
-		toLow, toHigh, ofBounds, ofOrders = "<", ">", ofOrders, ofBounds
-	}
-	test := func(low, high *plan.Expr) (*plan.Expr, error) {
-		l, err := o.test(toLow, e, low)
-		if err != nil {
-			return nil, err
-		}
-		h, err := o.test(toHigh, e, high)
-		if err != nil {
-			return nil, err
-		}
-		return &plan.Expr{Op: ofBounds, Type: plan.Boolean, Args: []*plan.Expr{l, h}, At: o.at}, nil
-	}
-	out, err := test(ends[0], ends[1])
-	if err != nil || !symmetric {
-		return out, err
-	}
-	other, err := test(ends[1], ends[0])
-	if err != nil {
-		return nil, err
-	}
-	return &plan.Expr{Op: ofOrders, Type: plan.Boolean, Args: []*plan.Expr{out, other}, At: o.at}, nil
+	return o.inRange(x, func(name string, end int) (*plan.Expr, error) { return o.test(name, e, ends[end]) })
 }
 
-// anyOfQuery binds IN, ANY or ALL with a subquery, which has been bound as rel with one column.
-func (b *binder) anyOfQuery(s *scope, l *pgquery.SubLink, rel plan.Rel, out namedColumn) (*plan.Expr, error) {
+// inRange combines the comparisons of a form of BETWEEN. compare applies an operator to the left operand and the end 0 or 1.
+func (o *operation) inRange(x *pgquery.A_Expr, compare func(name string, end int) (*plan.Expr, error)) (*plan.Expr, error) {
+	names, ofBounds, ofOrders := [2]string{">=", "<="}, plan.And, plan.Or
+	if x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN || x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM {
+		names, ofBounds, ofOrders = [2]string{"<", ">"}, ofOrders, ofBounds
+	}
+	orders := 1
+	if isSymmetric(x) {
+		orders = 2
+	}
+	return o.combine(ofOrders, orders, func(swapped int) (*plan.Expr, error) {
+		return o.combine(ofBounds, len(names), func(i int) (*plan.Expr, error) { return compare(names[i], i^swapped) })
+	})
+}
+
+func isSymmetric(x *pgquery.A_Expr) bool {
+	return x.Kind == pgquery.A_Expr_Kind_AEXPR_BETWEEN_SYM || x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM
+}
+
+// anyOfQuery binds IN, ANY or ALL with a subquery, which has been bound as rel.
+func (b *binder) anyOfQuery(s *scope, l *pgquery.SubLink, rel plan.Rel, out []namedColumn) (*plan.Expr, error) {
 	o, name := b.newOperation(s, l, l.OperName, l.Location), "="
 	if len(l.OperName) > 0 {
 		name = l.OperName[len(l.OperName)-1].GetString_().GetSval()
+	}
+	if l.Testexpr.GetRowExpr() != nil {
+		return o.rowAnyOfQuery(l, name, rel, out)
+	}
+	if err := checkColumnCount(len(out), 1, o.at); err != nil {
+		return nil, err
 	}
 	o.isImplied = len(o.qualifier) == 0
 	left, err := o.operand(l.Testexpr)
 	if err != nil {
 		return nil, err
 	}
-	column, all := plan.ColumnRef(out.id, out.typ), l.SubLinkType == pgquery.SubLinkType_ALL_SUBLINK
-	if out.typ.Domain == 0 {
-		column.Type = out.typ.Base()
+	column, all := plan.ColumnRef(out[0].id, out[0].typ), l.SubLinkType == pgquery.SubLinkType_ALL_SUBLINK
+	if column.Type.Domain == 0 {
+		column.Type = column.Type.Base()
 	}
 	test, err := o.apply(name, left, column)
 	switch {
@@ -160,7 +161,7 @@ func (b *binder) anyOfQuery(s *scope, l *pgquery.SubLink, rel plan.Rel, out name
 		return nil, err
 	case test.Kind() != value.Bool:
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "row comparison operator must yield type boolean, not type %s", typeText(test.Type)).At(o.at)
-	case o.isComparison(test) && (column.Kind() != value.TSQuery || test.Args[0].Kind() == value.TSQuery): // see compareQueries
+	case o.comparesWithColumn(test, column):
 		if right := test.Args[1]; right.Op != plan.Column {
 			rel = &plan.Project{Input: rel, Columns: []plan.Computed{{ID: b.newID(), Expr: right}}}
 		}
@@ -176,6 +177,12 @@ func (b *binder) anyOfQuery(s *scope, l *pgquery.SubLink, rel plan.Rel, out name
 	})
 }
 
+// comparesWithColumn reports whether test, the last result of apply, is a built-in comparison whose left operand does not depend on the
+// column of the subquery.
+func (o *operation) comparesWithColumn(test, column *plan.Expr) bool {
+	return o.isComparison(test) && (column.Kind() != value.TSQuery || test.Args[0].Kind() == value.TSQuery) // see compareQueries
+}
+
 func quantifier(all bool) plan.Op {
 	if all {
 		return plan.AllOf
@@ -186,6 +193,15 @@ func quantifier(all bool) plan.Op {
 // quantifiedTest returns whether a test holds for any row of rel, or for all. The result is null if a null test could change it.
 func (b *binder) quantifiedTest(test *plan.Expr, rel plan.Rel, all bool) *plan.Expr {
 	yes := &plan.Expr{Op: plan.Constant, Type: plan.Boolean, Value: value.NewBool(true)}
-	results := &plan.Project{Input: rel, Columns: []plan.Computed{{ID: b.newID(), Expr: test}}}
+	var results plan.Rel = &plan.Project{Input: rel, Columns: []plan.Computed{{ID: b.newID(), Expr: test}}}
+	if plan.Volatile(rel) && !plan.Correlated(rel) { // the test runs for each outer row, but rel must run once
+		with := &plan.With{Query: rel, ID: b.newID(), Name: "subquery"}
+		reader, columns := with.NewReader(b.newID), map[plan.ID]*plan.Expr{}
+		for i, id := range rel.Outputs() {
+			columns[id] = plan.ColumnRef(reader.Columns[i], reader.Types[i])
+		}
+		with.Input = &plan.Project{Input: reader, Columns: []plan.Computed{{ID: b.newID(), Expr: plan.Substitute(test, columns)}}}
+		results = with
+	}
 	return &plan.Expr{Op: quantifier(all), Type: plan.Boolean, Test: plan.Equal, Args: []*plan.Expr{yes}, Sub: results, At: test.At}
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// limit binds LIMIT and OFFSET for rel, whose result is out. Without OFFSET and locking, it puts the limit below a projection of sorted rows that calls
+// limit binds LIMIT and OFFSET for rel. Without OFFSET and locking, it puts the limit below a projection of sorted rows that calls
 // functions with an effect.
 //
 // As in PostgreSQL, a null count means no limit and a null offset means 0. Neither can refer to the query's own columns.
-func (b *binder) limit(s *scope, rel plan.Rel, out []namedColumn, q *pgquery.SelectStmt) (plan.Rel, error) {
+func (b *binder) limit(s *scope, rel plan.Rel, q *pgquery.SelectStmt, locksRows bool) (plan.Rel, error) {
 	if q.LimitCount == nil && q.LimitOffset == nil {
 		return rel, nil
 	}
@@ -47,11 +47,8 @@ func (b *binder) limit(s *scope, rel plan.Rel, out []namedColumn, q *pgquery.Sel
 			return nil, err
 		}
 	}
-	if b.repeated > 0 {
-		rel = b.makeDeterministic(rel, out, len(q.SortClause) > 0)
-	}
 	l.Input = rel
-	if p, ok := rel.(*plan.Project); ok && l.Offset == nil && !slices.ContainsFunc(out, func(c namedColumn) bool { return c.hidden }) {
+	if p, ok := rel.(*plan.Project); ok && l.Offset == nil && !locksRows {
 		if _, sorted := p.Input.(*plan.Sort); sorted && slices.ContainsFunc(p.Columns, func(c plan.Computed) bool { return plan.NeedsSessionNode(c.Expr) }) {
 			l.Input = p.Input // functions with an effect are not called for the rows beyond the limit
 			return &plan.Project{Input: l, Columns: p.Columns}, nil

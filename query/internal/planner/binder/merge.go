@@ -19,6 +19,8 @@ type mergeClause struct {
 	applies *plan.Expr
 	event   catalog.Event // empty for DO NOTHING
 	next    []*plan.Expr  // nil without a new row
+	// records are the columns that next needs: see assignments.
+	records []plan.Computed
 }
 
 // BindMerge binds a MERGE. The parameters are those of Bind.
@@ -56,13 +58,22 @@ func (b *binder) bindMerge(s *pgquery.MergeStmt) (*Change, error) {
 	old := w.target.columns[:len(t.Columns)]
 	p, chosen := keepColumns(w.rel, old, w.scope.sources), plan.ColumnRef(b.newID(), first.Type)
 	p.Columns = append(p.Columns, plan.Computed{ID: chosen.ID, Expr: first})
+	ifChosen := func(n int, e, otherwise *plan.Expr) *plan.Expr {
+		isChosen := &plan.Expr{Op: plan.Compare, Type: plan.Boolean, Test: plan.Equal, Args: []*plan.Expr{chosen, integer(n)}}
+		return &plan.Expr{Op: plan.Case, Type: otherwise.Type, Args: []*plan.Expr{isChosen, e, otherwise}}
+	}
+	var records []plan.Computed
+	for n, c := range clauses {
+		for _, r := range c.records {
+			records = append(records, plan.Computed{ID: r.ID, Expr: ifChosen(n, r.Expr, &plan.Expr{Op: plan.Constant, Type: r.Expr.Type})})
+		}
+	}
 	next := make([]*plan.Expr, len(old))
 	for i, o := range old {
 		next[i] = plan.ColumnRef(o.id, o.typ)
 		for n, c := range clauses {
 			if c.next != nil && (c.next[i].Op != plan.Column || c.next[i].ID != o.id) {
-				isChosen := &plan.Expr{Op: plan.Compare, Type: plan.Boolean, Test: plan.Equal, Args: []*plan.Expr{chosen, integer(n)}}
-				next[i] = &plan.Expr{Op: plan.Case, Type: o.typ, Args: []*plan.Expr{isChosen, c.next[i], next[i]}}
+				next[i] = ifChosen(n, c.next[i], next[i])
 			}
 		}
 	}
@@ -75,7 +86,7 @@ func (b *binder) bindMerge(s *pgquery.MergeStmt) (*Change, error) {
 		}
 		rel = &plan.Filter{Input: rel, Cond: requireTests(tests)}
 	}
-	c, err := b.buildChange(&Change{Table: t, Merges: events}, rel, old, next, clause, s.Relation, nil)
+	c, err := b.buildChange(&Change{Table: t, Merges: events}, withComputed(rel, records), old, next, clause, s.Relation, nil)
 	if err == nil {
 		c.Once = true // a repeated row is an error
 		c.Sets, err = b.updatedColumns(t, next)
@@ -167,7 +178,7 @@ func (b *binder) mergeClauses(w *changedRows, list []*pgquery.Node) (clauses []m
 			}
 			c.applies = &plan.Expr{Op: plan.Case, Type: plan.Boolean, Args: []*plan.Expr{c.applies, condition, {Op: plan.Constant, Type: plan.Boolean}}} // only computed for its rows
 		}
-		if c.event, c.next, err = b.mergeAction(t, s, when); err != nil {
+		if err = b.mergeAction(&c, t, s, when); err != nil {
 			return nil, err
 		}
 		clauses = append(clauses, c)
@@ -175,24 +186,24 @@ func (b *binder) mergeClauses(w *changedRows, list []*pgquery.Node) (clauses []m
 	return clauses, nil
 }
 
-// mergeAction binds the action of a WHEN clause, and records the privilege that it needs. It returns the kind of
-// change, empty for DO NOTHING, and the new row of an INSERT or UPDATE.
-func (b *binder) mergeAction(t *catalog.Table, s *scope, when *pgquery.MergeWhenClause) (event catalog.Event, next []*plan.Expr, err error) {
+// mergeAction binds the action of a WHEN clause into c, and records the privilege that it needs.
+func (b *binder) mergeAction(c *mergeClause, t *catalog.Table, s *scope, when *pgquery.MergeWhenClause) (err error) {
 	switch when.CommandType {
 	case pgquery.CmdType_CMD_UPDATE:
 		b.requirePrivilege(t, catalog.MayUpdate)
-		next, err = b.assignments(t, s, when.TargetList)
-		return catalog.Update, next, err
+		c.event = catalog.Update
+		c.next, c.records, err = b.assignments(t, s, when.TargetList)
 	case pgquery.CmdType_CMD_DELETE:
 		b.requirePrivilege(t, catalog.MayDelete)
-		return catalog.Delete, nil, nil
+		c.event = catalog.Delete
 	case pgquery.CmdType_CMD_INSERT:
 		b.requirePrivilege(t, catalog.MayInsert)
-		next, err = b.mergeInsert(t, s, when)
-		return catalog.Insert, next, err
+		c.event = catalog.Insert
+		c.next, err = b.mergeInsert(t, s, when)
+	default:
+		b.requirePrivilege(t, catalog.MaySelect)
 	}
-	b.requirePrivilege(t, catalog.MaySelect)
-	return "", nil, nil
+	return err
 }
 
 // mergeInsert binds the INSERT action of a WHEN clause, and returns an expression for each column of t.

@@ -52,13 +52,21 @@ func (o *operation) restart() {
 	delete(o.binder.operators, o.node)
 }
 
-// operand binds an operand. It keeps its domain, for which there can be an operator.
+// operand binds an operand.
 func (o *operation) operand(n *pgquery.Node) (*plan.Expr, error) {
 	e, err := o.binder.wholeExpr(o.scope, n)
-	if err != nil || (e.Type.Domain != 0 && len(o.binder.schema.Functions) > 0) {
-		return e, err
+	if err != nil {
+		return nil, err
 	}
-	return asOperand(e), nil
+	return o.keepingDomain(e), nil
+}
+
+// keepingDomain is asOperand, but keeps a domain for which there can be an operator.
+func (o *operation) keepingDomain(e *plan.Expr) *plan.Expr {
+	if e.Type.Domain != 0 && len(o.binder.schema.Functions) > 0 {
+		return e
+	}
+	return asOperand(e)
 }
 
 // apply resolves an operator, and applies it to the converted operands. left is nil for a prefix operator.
@@ -212,6 +220,6 @@ func (b *binder) rememberParameters(left, right *plan.Expr) (forget func()) {
 // form repeats the operand.
 func (o *operation) refuseVolatileCopy(operand *plan.Expr) {
 	if o.binder.operators[o.node] != nil && plan.IsVolatile(operand) {
-		o.binder.unstorable = "a volatile operand of a created operator in CASE, NULLIF or IS DISTINCT FROM"
+		o.binder.unstorable = "a volatile operand of a created operator in CASE, NULLIF, IS DISTINCT FROM or an inequality of rows"
 	}
 }

@@ -25,23 +25,8 @@ var tests = map[string]plan.Test{"=": plan.Equal, "<>": plan.NotEqual, "!=": pla
 // IS DISTINCT FROM, SIMILAR TO, NULLIF, ANY and ALL. It binds a comparison of rows as comparisons of their columns.
 func (b *binder) operator(s *scope, x *pgquery.A_Expr) (*plan.Expr, error) {
 	name, o := x.Name[len(x.Name)-1].GetString_().GetSval(), b.newOperation(s, x, x.Name, x.Location)
-	if rows, err := b.compareRows(x, name); err != nil || rows != nil {
-		if err != nil {
-			return nil, err
-		}
-		applied := len(b.operators)
-		e, err := b.expr(s, rows)
-		if len(b.operators) > applied {
-			b.rows = append(b.rows, comparedRows{x, name, rows})
-		}
-		return e, err
-	}
-	if comparesExpandedRows(x) {
-		o.node, o.isImplied = nil, true
-		return o.compareExpandedRows(x, name)
-	}
-	if isColumnOfRowSubquery(x.Rexpr) {
-		o.node, o.isImplied = nil, true
+	if comparesRows(x) {
+		return o.rowOperator(x, name)
 	}
 	switch x.Kind {
 	case pgquery.A_Expr_Kind_AEXPR_IN:
@@ -106,7 +91,7 @@ func (o *operation) distinct(left, right *plan.Expr) (*plan.Expr, error) {
 	o.refuseVolatileCopy(right)
 	return o.binder.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) {
 		return o.binder.computeOnce(right, func(right *plan.Expr) (*plan.Expr, error) {
-			o.restart()
+			o.count-- // the same operator again
 			equal, err := o.test("=", left, right)
 			if err != nil {
 				return nil, err

@@ -29,7 +29,6 @@ type pins struct {
 	calls map[*pgquery.FuncCall]resolvedCall
 	// operators has the appliedOperators of each operation with a created one, by the result of operationOf.
 	operators map[any][]*catalog.Function
-	rows      []comparedRows
 	// conditions has the ON clauses that replace USING: see storeUsingAsCondition.
 	conditions map[*pgquery.JoinExpr]*pgquery.Node
 	// casts has the results of castSQL.
@@ -41,13 +40,6 @@ type pins struct {
 	folds       []boundFold
 	// unstorable names a part of the statement whose meaning stored SQL would lose. It is empty if there is none.
 	unstorable string
-}
-
-// comparedRows is a comparison of rows that has applied created operators, with the result of compareRows.
-type comparedRows struct {
-	operation *pgquery.A_Expr
-	name      string
-	byFields  *pgquery.Node
 }
 
 // checkStorable must follow pinCalls.
@@ -73,10 +65,7 @@ func (b *binder) pinCalls(bound, stored *pgquery.Node) {
 	if len(b.casts)+len(b.operators) > 0 {
 		defer keepColumnNames(stored)()
 	}
-	b.pinOnce(bound, stored, map[*pgquery.Node]bool{})
-}
-
-func (b *binder) pinOnce(bound, stored *pgquery.Node, done map[*pgquery.Node]bool) {
+	done := map[*pgquery.Node]bool{}
 	copies := callsIn(stored)
 	for i, n := range callsIn(bound) {
 		if done[copies[i]] {
@@ -87,10 +76,6 @@ func (b *binder) pinOnce(bound, stored *pgquery.Node, done map[*pgquery.Node]boo
 			c.pin(copies[i].GetFuncCall())
 		} else if sql, ok := b.casts[n.GetTypeCast()]; ok {
 			pinCast(copies[i].GetTypeCast(), sql)
-		} else if at := slices.IndexFunc(b.rows, func(r comparedRows) bool { return r.operation == n.GetAExpr() }); at >= 0 {
-			byFields, _ := b.compareRows(copies[i].GetAExpr(), b.rows[at].name) // it has succeeded before
-			b.pinOnce(b.rows[at].byFields, byFields, done)
-			copies[i].Node = byFields.Node
 		} else if slices.Contains(b.rebound, n.GetAExpr()) {
 			x := copies[i].GetAExpr()
 			x.Name = x.Name[len(x.Name)-1:]

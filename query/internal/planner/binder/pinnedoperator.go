@@ -59,6 +59,8 @@ func pinOperation(n *pgquery.Node, applied appliedOperators) {
 	}
 	switch x := n.GetAExpr(); {
 	case x == nil: // USING without a stored form
+	case listsFields(x.Lexpr) && listsFields(x.Rexpr):
+		n.Node = pinnedRows(x, applied).Node
 	case x.Kind == pgquery.A_Expr_Kind_AEXPR_DISTINCT, x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_DISTINCT:
 		n.Node = pinnedDistinct(x, applied).Node
 	case x.Kind == pgquery.A_Expr_Kind_AEXPR_NULLIF:
@@ -105,7 +107,7 @@ func pinnedDistinct(x *pgquery.A_Expr, applied appliedOperators) *pgquery.Node {
 	}
 	test := applied.node(0, "=", x.Lexpr, x.Rexpr)
 	if !isNegated {
-		test = logicNode(pgquery.BoolExprType_NOT_EXPR, -1, test)
+		test = logicNode(pgquery.BoolExprType_NOT_EXPR, test)
 	}
 	nulls := pgquery.MakeFuncCallNode([]*pgquery.Node{pgquery.MakeStrNode("num_nulls")}, []*pgquery.Node{x.Lexpr, x.Rexpr}, -1)
 	return caseNode(nulls, truth(isNegated),
@@ -119,18 +121,18 @@ func pinnedIn(x *pgquery.A_Expr, applied appliedOperators) *pgquery.Node {
 		quantifier, junction = pgquery.A_Expr_Kind_AEXPR_OP_ALL, pgquery.BoolExprType_AND_EXPR
 	}
 	isUniform := len(applied) == len(items) && len(slices.Compact(slices.Clone(applied))) == 1
-	if isUniform && x.Lexpr.GetColumnRef() == nil && takesArrayElements(applied[0]) {
+	if isUniform && x.Lexpr.GetColumnRef() == nil && x.Lexpr.GetRowExpr() == nil && takesArrayElements(applied[0]) {
 		array := &pgquery.A_ArrayExpr{Location: -1} // with which the left operand is computed once
 		for _, item := range items {
 			array.Elements = append(array.Elements, withCast(item, applied[0].Args[1].SQL))
 		}
 		return pgquery.MakeAExprNode(quantifier, applied.name(0, symbol), x.Lexpr, &pgquery.Node{Node: &pgquery.Node_AArrayExpr{AArrayExpr: array}}, -1)
 	}
-	terms := make([]*pgquery.Node, len(items))
+	p, terms := pinnedComparisons{applied: applied}, make([]*pgquery.Node, len(items))
 	for i, item := range items {
-		terms[i] = applied.node(i, symbol, x.Lexpr, item)
+		terms[i] = p.compare(symbol, x.Lexpr, item)
 	}
-	return logicNode(junction, -1, terms...)
+	return logicNode(junction, terms...)
 }
 
 // takesArrayElements reports whether an array can have the right operands of a created operator.
@@ -145,13 +147,14 @@ func pinnedBetween(x *pgquery.A_Expr, applied appliedOperators) *pgquery.Node {
 	if strings.HasPrefix(keywords, "NOT") {
 		toLow, toHigh, ofBounds, ofOrders = "<", ">", ofOrders, ofBounds
 	}
-	test := func(i int, low, high *pgquery.Node) *pgquery.Node {
-		return logicNode(ofBounds, -1, applied.node(i, toLow, x.Lexpr, low), applied.node(i+1, toHigh, x.Lexpr, high))
+	p := pinnedComparisons{applied: applied}
+	test := func(low, high *pgquery.Node) *pgquery.Node {
+		return logicNode(ofBounds, p.compare(toLow, x.Lexpr, low), p.compare(toHigh, x.Lexpr, high))
 	}
-	if strings.HasSuffix(keywords, "SYMMETRIC") {
-		return logicNode(ofOrders, -1, test(0, ends[0], ends[1]), test(2, ends[1], ends[0]))
+	if isSymmetric(x) {
+		return logicNode(ofOrders, test(ends[0], ends[1]), test(ends[1], ends[0]))
 	}
-	return test(0, ends[0], ends[1])
+	return test(ends[0], ends[1])
 }
 
 const usingWithoutForm = "a created operator for USING in a full join, in a join with an alias or between different types"
@@ -198,6 +201,6 @@ func (b *binder) storeUsingAsCondition(j *pgquery.JoinExpr, merged *source, ls, 
 	if b.conditions == nil {
 		b.conditions = map[*pgquery.JoinExpr]*pgquery.Node{}
 	}
-	b.conditions[j] = logicNode(pgquery.BoolExprType_AND_EXPR, -1, terms...)
+	b.conditions[j] = logicNode(pgquery.BoolExprType_AND_EXPR, terms...)
 	delete(b.names.natural, j)
 }

@@ -128,7 +128,7 @@ func (t *boundTree) operation(n *pgquery.Node) *pgquery.Node {
 	case pgquery.A_Expr_Kind_AEXPR_NOT_DISTINCT:
 		x.Kind = pgquery.A_Expr_Kind_AEXPR_DISTINCT
 		x.Lexpr, x.Rexpr = t.compared(x.Lexpr, x.Rexpr)
-		return logicNode(pgquery.BoolExprType_NOT_EXPR, -1, &pgquery.Node{Node: n.Node})
+		return logicNode(pgquery.BoolExprType_NOT_EXPR, &pgquery.Node{Node: n.Node})
 	case pgquery.A_Expr_Kind_AEXPR_BETWEEN, pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN, pgquery.A_Expr_Kind_AEXPR_BETWEEN_SYM, pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM:
 		return t.expandedBetween(x, name)
 	case pgquery.A_Expr_Kind_AEXPR_IN:
@@ -155,11 +155,11 @@ func (t *boundTree) expandedBetween(x *pgquery.A_Expr, keywords string) *pgquery
 		toLow, toHigh, ofBounds, ofOrders = "<", ">", ofOrders, ofBounds
 	}
 	test := func(low, high *pgquery.Node) *pgquery.Node {
-		return logicNode(ofBounds, -1, t.comparison(x.Lexpr, toLow, low), t.comparison(x.Lexpr, toHigh, high))
+		return logicNode(ofBounds, t.comparison(x.Lexpr, toLow, low), t.comparison(x.Lexpr, toHigh, high))
 	}
 	ends := x.Rexpr.GetList().Items
 	if strings.HasSuffix(keywords, "SYMMETRIC") {
-		return logicNode(ofOrders, -1, test(ends[0], ends[1]), test(ends[1], ends[0]))
+		return logicNode(ofOrders, test(ends[0], ends[1]), test(ends[1], ends[0]))
 	}
 	return test(ends[0], ends[1])
 }
@@ -180,7 +180,7 @@ func (t *boundTree) expandedIn(x *pgquery.A_Expr, operator string) *pgquery.Node
 	}
 	result := t.comparison(x.Lexpr, operator, items[0])
 	for _, item := range items[1:] {
-		result = logicNode(junction, -1, result, t.comparison(x.Lexpr, operator, item))
+		result = logicNode(junction, result, t.comparison(x.Lexpr, operator, item))
 	}
 	return result
 }

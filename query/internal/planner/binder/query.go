@@ -119,8 +119,6 @@ type binder struct {
 	deepest, placedNodes int
 	// shared are the rows that the references to the CTEs of a change share.
 	shared []*plan.With
-	// repeated is above 0 within a subquery of SET for several columns.
-	repeated int
 	// systemColumns are the system columns whose names occur in the statement.
 	systemColumns *[]systemColumn
 	// functions are the functions of the system catalog. It is nil until the statement calls one.
@@ -167,6 +165,8 @@ type binder struct {
 	comparesParams bool
 	// callsStored is true if a definition calls a function in a way that needs meta.FormatStoredSQL.
 	callsStored bool
+	// laterRowForm names a part of the statement that needs meta.FormatRowSubqueries in a definition. It is empty if there is none.
+	laterRowForm string
 	// through are the views through which the statement changes its table.
 	through viewChain
 	// family is that of the table which the statement changes; may be nil.
@@ -221,6 +221,16 @@ func (b *binder) computeOnce(e *plan.Expr, bind func(e *plan.Expr) (*plan.Expr, 
 		return nil, err
 	}
 	return &plan.Expr{Op: plan.Let, Type: body.Type, ID: id, Args: []*plan.Expr{e, body}, At: body.At}, nil
+}
+
+// computeEachOnce is computeOnce for several expressions.
+func (b *binder) computeEachOnce(list []*plan.Expr, bind func(list []*plan.Expr) (*plan.Expr, error)) (*plan.Expr, error) {
+	if len(list) == 0 {
+		return bind(nil)
+	}
+	return b.computeOnce(list[0], func(first *plan.Expr) (*plan.Expr, error) {
+		return b.computeEachOnce(list[1:], func(rest []*plan.Expr) (*plan.Expr, error) { return bind(append([]*plan.Expr{first}, rest...)) })
+	})
 }
 
 // countCopies counts copies of e against the statement's size limit, and fails if it is exceeded. Nested
@@ -289,8 +299,8 @@ func (b *binder) query(outer *scope, s *pgquery.SelectStmt, opts queryOptions) (
 			return nil, nil, err
 		}
 	}
-	rel, err = b.limit(withScope, rel, out, s)
-	if err == nil && opts.locks != nil && len(opts.locks.locks) > 0 {
+	locksRows := opts.locks != nil && len(opts.locks.locks) > 0
+	if rel, err = b.limit(withScope, rel, s, locksRows); err == nil && locksRows {
 		rel, out = b.lockRows(rel, out, s, opts.locks, opts.outermost)
 	}
 	if err != nil {
@@ -314,29 +324,6 @@ func (b *binder) sortResult(outer *scope, rel plan.Rel, out []namedColumn, s *pg
 		rel = &plan.Sort{Input: rel, Keys: keys}
 	}
 	return rel, nil
-}
-
-// makeDeterministic makes a limit in a CTE select the same rows at each reference. The rows would otherwise
-// depend on the order in which they are read, unless ORDER BY is a total order. It sorts by all columns after
-// the given order.
-func (b *binder) makeDeterministic(rel plan.Rel, out []namedColumn, sorted bool) plan.Rel {
-	keys := make([]plan.Key, len(out))
-	for i, c := range out {
-		keys[i].Expr = b.unknownAsText(plan.ColumnRef(c.id, c.typ))
-	}
-	switch r := rel.(type) {
-	case *plan.Sort:
-		return &plan.Sort{Input: r.Input, Keys: slices.Concat(r.Keys, keys)}
-	case *plan.Project:
-		s, below := r.Input.(*plan.Sort)
-		switch {
-		case below && sorted: // sorted by an expression that is not in the result
-			return &plan.Project{Input: &plan.Sort{Input: s.Input, Keys: slices.Concat(s.Keys, keys)}, Columns: r.Columns}
-		case below: // the order is that of a subquery in FROM
-			return rel
-		}
-	}
-	return &plan.Sort{Input: rel, Keys: keys}
 }
 
 // refuseInto returns an error for an INTO, which only a statement by itself may have.

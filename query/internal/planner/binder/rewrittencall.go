@@ -28,14 +28,22 @@ func (b *binder) rewrittenCall(name string, args []*plan.Expr, at int) (*plan.Ex
 }
 
 // overlaps binds (start, end) OVERLAPS (start, end). An interval in place of an end is the length of the period.
-func (b *binder) overlaps(args []*plan.Expr, at int) (_ *plan.Expr, err error) {
+func (b *binder) overlaps(args []*plan.Expr, at int) (*plan.Expr, error) {
+	if args[1].Kind() != value.Interval && args[3].Kind() != value.Interval {
+		return b.periodsOverlap(args, at)
+	}
+	if plan.IsVolatile(args[0]) || plan.IsVolatile(args[2]) {
+		b.laterRowForm = "OVERLAPS with a volatile start and a length"
+	}
+	return b.computeEachOnce(args, func(args []*plan.Expr) (*plan.Expr, error) { return b.periodsOverlap(args, at) })
+}
+
+// periodsOverlap is overlaps for arguments that it may repeat.
+func (b *binder) periodsOverlap(args []*plan.Expr, at int) (_ *plan.Expr, err error) {
 	ends := slices.Clone(args)
 	for i := 1; i < len(ends); i += 2 {
 		if ends[i].Kind() != value.Interval {
 			continue
-		}
-		if plan.IsVolatile(ends[i-1]) {
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "OVERLAPS with a volatile start and a length is not supported").At(at)
 		}
 		if err = b.countCopies(ends[i-1], 1); err != nil {
 			return nil, err

@@ -3,7 +3,6 @@ package binder
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -12,317 +11,327 @@ import (
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
-// Comparisons of rows, such as (a, b) < (1, 2), are bound as those of their columns. PostgreSQL distinguishes the two
+// Comparisons of rows, such as (a, b) < (1, 2), are bound as those of their fields. PostgreSQL distinguishes the two
 // (manual, "Row and Array Comparisons"): between row constructors a null field can make the result null, but between
 // record values nulls are equal, and greater than all other values.
+//
+// As in PostgreSQL, a comparison computes each field at most once, and IN and BETWEEN compute their left row for each comparison.
+// The operators are applied in the order in which pinnedComparisons writes them.
 
-// rowsOf returns the columns of two row constructors. areRows reports whether both operands are rows without a star.
-func (b *binder) rowsOf(x, y *pgquery.Node, location int32) (left, right []*pgquery.Node, areRows bool, err error) {
-	l, r := x.GetRowExpr(), y.GetRowExpr()
-	if l == nil || r == nil || slices.ContainsFunc(l.Args, isStar) || slices.ContainsFunc(r.Args, isStar) {
-		return nil, nil, false, nil
-	}
-	if len(l.Args) != len(r.Args) {
-		return nil, nil, true, sqlstate.New(sqlstate.SyntaxError, "unequal number of entries in row expressions").At(b.positionOf(location))
-	}
-	if len(l.Args) == 0 {
-		return nil, nil, true, b.unsupported(l, "a comparison of rows of zero length")
-	}
-	return nestedAsRecords(l.Args), nestedAsRecords(r.Args), true, nil
+// A rowOperand is a bound operand of a comparison of rows.
+type rowOperand struct {
+	// fields are those of a row constructor, with their collations.
+	fields []*plan.Expr
+	// whole is any other operand, nil for a row constructor. isQuery is true if it is the record of a subquery's columns.
+	whole   *plan.Expr
+	isQuery bool
 }
 
-// nestedAsRecords casts the row constructors in a list to record, so that they are compared as values, with equal nulls.
-func nestedAsRecords(list []*pgquery.Node) []*pgquery.Node {
-	list = slices.Clone(list)
-	for i, n := range list {
-		if row := n.GetRowExpr(); row != nil {
-			record := &pgquery.TypeName{Names: []*pgquery.Node{pgquery.MakeStrNode("pg_catalog"), pgquery.MakeStrNode("record")}, Location: row.Location}
-			list[i] = &pgquery.Node{Node: &pgquery.Node_TypeCast{TypeCast: &pgquery.TypeCast{Arg: n, TypeName: record, Location: row.Location}}}
-		}
+// comparesRows reports whether an operator compares the fields of a row constructor.
+func comparesRows(x *pgquery.A_Expr) bool {
+	switch {
+	case x.Lexpr.GetRowExpr() == nil:
+		return false
+	case x.Kind == pgquery.A_Expr_Kind_AEXPR_OP:
+		return x.Rexpr.GetRowExpr() != nil || isScalarSubquery(x.Rexpr)
 	}
-	return list
+	return x.Rexpr.GetList() != nil || (listsFields(x.Lexpr) && listsFields(x.Rexpr))
 }
 
-// comparesExpandedRows reports whether an operator that compareRows has left compares a row constructor with another or with a subquery.
-func comparesExpandedRows(x *pgquery.A_Expr) bool {
-	return x.Kind == pgquery.A_Expr_Kind_AEXPR_OP && x.Lexpr.GetRowExpr() != nil &&
-		(x.Rexpr.GetRowExpr() != nil || x.Rexpr.GetSubLink().GetSubLinkType() == pgquery.SubLinkType_EXPR_SUBLINK)
+// listsFields reports whether an expression is a row constructor without a star.
+func listsFields(n *pgquery.Node) bool {
+	return n.GetRowExpr() != nil && !slices.ContainsFunc(n.GetRowExpr().Args, isStar)
 }
 
-// compareExpandedRows binds a comparison of rows whose columns are known only when they are bound: ROW(t.*) = ROW(u.*), or
-// (a, b) < (SELECT ...).
-func (o *operation) compareExpandedRows(x *pgquery.A_Expr, name string) (*plan.Expr, error) {
-	b, s := o.binder, o.scope
-	if _, ok := tests[name]; !ok {
-		return nil, b.unsupported(x, "this operator for rows")
+func isScalarSubquery(n *pgquery.Node) bool {
+	return n.GetSubLink().GetSubLinkType() == pgquery.SubLinkType_EXPR_SUBLINK
+}
+
+// rowOperator binds an operator for which comparesRows holds.
+func (o *operation) rowOperator(x *pgquery.A_Expr, name string) (*plan.Expr, error) {
+	b := o.binder
+	defer b.restoreOperands(b.withoutOperands())
+	nodes := x.Rexpr.GetList().GetItems()
+	if nodes == nil {
+		nodes = []*pgquery.Node{x.Rexpr}
 	}
-	left, err := b.expandedList(s, x.Lexpr.GetRowExpr().Args)
+	// In the list of IN a subquery is a record, and does not stand for its columns.
+	isQuery := func(n *pgquery.Node) bool { return x.Kind != pgquery.A_Expr_Kind_AEXPR_IN && isScalarSubquery(n) }
+	hasUnnamedFields := func(n *pgquery.Node) bool {
+		return isQuery(n) || (n.GetRowExpr() != nil && (!listsFields(x.Lexpr) || !listsFields(n)))
+	}
+	if slices.ContainsFunc(nodes, hasUnnamedFields) { // stored SQL cannot pin their operators
+		o.node, o.isImplied = nil, true
+	}
+	left, err := b.expandedList(o.scope, x.Lexpr.GetRowExpr().Args)
 	if err != nil {
 		return nil, err
 	}
-	if row := x.Rexpr.GetRowExpr(); row != nil {
-		right, err := b.expandedList(s, row.Args)
+	others := make([]rowOperand, len(nodes))
+	for i, n := range nodes {
+		switch {
+		case isQuery(n):
+			others[i].isQuery = true
+			others[i].whole, err = b.subqueryRecord(o.scope, n.GetSubLink(), len(left))
+		case n.GetRowExpr() != nil:
+			others[i].fields, err = b.expandedList(o.scope, n.GetRowExpr().Args)
+		default:
+			others[i].whole, err = b.wholeExpr(o.scope, n)
+		}
 		if err != nil {
 			return nil, err
 		}
-		return o.compareColumns(name, left, right)
 	}
-	record, err := b.subqueryRecord(s, x.Rexpr.GetSubLink(), len(left))
-	if err != nil {
-		return nil, err
+	switch {
+	case x.Kind == pgquery.A_Expr_Kind_AEXPR_OP:
+		return o.compareRow(name, left, others[0])
+	case x.Kind == pgquery.A_Expr_Kind_AEXPR_DISTINCT, x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_DISTINCT:
+		return o.distinctRows(left, others[0].fields, x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_DISTINCT)
+	case x.Kind == pgquery.A_Expr_Kind_AEXPR_IN:
+		return o.rowInList(name, left, others)
+	case x.Rexpr.GetList() != nil:
+		return o.rowBetween(x, left, others)
 	}
-	return b.computeOnce(record, func(record *plan.Expr) (*plan.Expr, error) {
-		right, err := b.allFields(record)
-		if err != nil {
-			return nil, err
-		}
-		return o.compareColumns(name, left, right)
-	})
+	return nil, b.unsupported(x, "this operator for rows")
 }
 
 // subqueryRecord binds a subquery that must have n columns and at most one row, as a record. It is null without a row.
 func (b *binder) subqueryRecord(s *scope, l *pgquery.SubLink, n int) (*plan.Expr, error) {
 	at := b.positionOf(l.Location)
 	rel, out, err := b.query(s, l.Subselect.GetSelectStmt(), queryOptions{})
-	switch {
-	case err != nil:
+	if err = cmp.Or(err, checkColumnCount(len(out), n, at)); err != nil {
 		return nil, err
-	case len(out) > n:
-		return nil, sqlstate.New(sqlstate.SyntaxError, "subquery has too many columns").At(at)
-	case len(out) < n:
-		return nil, sqlstate.New(sqlstate.SyntaxError, "subquery has too few columns").At(at)
 	}
 	parts := make([]*plan.Expr, n)
 	for i, c := range out {
 		parts[i] = plan.ColumnRef(c.id, c.typ)
 	}
-	row := b.anonymousRecord(parts, func(i int) string { return out[i].name }, at)
-	return &plan.Expr{Op: plan.Scalar, Type: row.Type, Sub: &plan.Project{Input: rel, Columns: []plan.Computed{{ID: b.newID(), Expr: row}}}, At: at}, nil
+	return b.scalarSubquery(rel, b.anonymousRecord(parts, func(i int) string { return out[i].name }, at), at), nil
 }
 
-// compareColumns compares two rows from their first columns on. A null that is reached makes the result null.
-func (o *operation) compareColumns(name string, left, right []*plan.Expr) (*plan.Expr, error) {
+// scalarSubquery returns the value of an expression for the only row of rel.
+func (b *binder) scalarSubquery(rel plan.Rel, e *plan.Expr, at int) *plan.Expr {
+	return &plan.Expr{Op: plan.Scalar, Type: e.Type, Sub: &plan.Project{Input: rel, Columns: []plan.Computed{{ID: b.newID(), Expr: e}}}, At: at}
+}
+
+// checkColumnCount returns an error unless a subquery has as many columns as the row that it is compared with has fields.
+func checkColumnCount(columns, fields, at int) error {
 	switch {
-	case len(left) != len(right):
-		return nil, sqlstate.New(sqlstate.SyntaxError, "unequal number of entries in row expressions").At(o.at)
-	case len(left) == 0:
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot compare rows of zero length").At(o.at)
+	case columns > fields:
+		return sqlstate.New(sqlstate.SyntaxError, "subquery has too many columns").At(at)
+	case columns < fields:
+		return sqlstate.New(sqlstate.SyntaxError, "subquery has too few columns").At(at)
 	}
-	first, err := o.test(name, left[0], right[0])
-	if err != nil || len(left) == 1 {
-		return first, err
+	return nil
+}
+
+// compareRow applies an operator to the fields of a row constructor and another operand.
+func (o *operation) compareRow(name string, left []*plan.Expr, right rowOperand) (*plan.Expr, error) {
+	b := o.binder
+	switch {
+	case right.whole == nil:
+		return o.compareFields(name, left, right.fields)
+	case right.isQuery:
+		return b.computeOnce(right.whole, func(record *plan.Expr) (*plan.Expr, error) {
+			fields, err := b.allFields(record)
+			if err != nil {
+				return nil, err
+			}
+			return o.compareFields(name, left, fields)
+		})
 	}
-	rest, err := o.compareColumns(name, left[1:], right[1:])
+	record, err := b.constructRow(left, o.at)
 	if err != nil {
 		return nil, err
 	}
-	logic := func(op plan.Op, x, y *plan.Expr) *plan.Expr {
-		return &plan.Expr{Op: op, Type: plan.Boolean, Args: []*plan.Expr{x, y}, At: o.at}
-	}
-	switch name {
-	case "=":
-		return logic(plan.And, first, rest), nil
-	case "<>":
-		return logic(plan.Or, first, rest), nil
-	}
-	strict, errStrict := o.test(name[:1], left[0], right[0])
-	orEqual, errOrEqual := o.test(name[:1]+"=", left[0], right[0])
-	return logic(plan.And, orEqual, logic(plan.Or, strict, rest)), cmp.Or(errStrict, errOrEqual, o.binder.countCopies(first, 1))
+	return o.test(name, record, o.keepingDomain(right.whole))
 }
 
-// compareRows rewrites a comparison of rows as comparisons of their columns. It returns nil if x does not compare rows.
-func (b *binder) compareRows(x *pgquery.A_Expr, name string) (*pgquery.Node, error) {
-	if x.Kind == pgquery.A_Expr_Kind_AEXPR_IN {
-		return b.rowInList(x, name)
+// checkRowLengths returns an error unless two rows have the same number of fields, and at least one.
+func (o *operation) checkRowLengths(left, right []*plan.Expr) error {
+	switch {
+	case len(left) != len(right):
+		return sqlstate.New(sqlstate.SyntaxError, "unequal number of entries in row expressions").At(o.at)
+	case len(left) == 0:
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot compare rows of zero length").At(o.at)
 	}
-	if x.Lexpr.GetRowExpr() != nil && x.Rexpr.GetList() != nil {
-		return rowBetweenNode(x), nil
+	return nil
+}
+
+// checkRowComparison returns an error unless an operator can compare two rows.
+func (o *operation) checkRowComparison(name string, left, right []*plan.Expr) error {
+	if err := o.checkRowLengths(left, right); err != nil {
+		return err
 	}
-	left, right, areRows, err := b.rowsOf(x.Lexpr, x.Rexpr, x.Location)
-	if !areRows || err != nil {
+	switch test, ok := tests[name]; {
+	case !ok:
+		return sqlstate.New(sqlstate.FeatureNotSupported, "could not determine interpretation of row comparison operator %s", name).At(o.at)
+	case test == plan.Equal, test == plan.NotEqual:
+		return nil
+	}
+	return nesting.Query.Check(o.binder.depth + 2*len(left)) // each field adds an AND and an OR
+}
+
+// compareFields compares two rows.
+func (o *operation) compareFields(name string, left, right []*plan.Expr) (*plan.Expr, error) {
+	if err := o.checkRowComparison(name, left, right); err != nil {
 		return nil, err
 	}
-	pairwise := func(logic pgquery.BoolExprType) *pgquery.Node {
-		parts := make([]*pgquery.Node, len(left))
-		for i := range left {
-			parts[i] = pgquery.MakeAExprNode(x.Kind, x.Name, left[i], right[i], x.Location)
-		}
-		return logicNode(logic, x.Location, parts...)
+	junction := plan.And
+	switch tests[name] {
+	case plan.Equal:
+	case plan.NotEqual:
+		junction = plan.Or
+	default:
+		return o.orderFields(name, left, right)
 	}
-	switch {
-	case x.Kind == pgquery.A_Expr_Kind_AEXPR_DISTINCT:
-		return pairwise(pgquery.BoolExprType_OR_EXPR), nil
-	case x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_DISTINCT:
-		return pairwise(pgquery.BoolExprType_AND_EXPR), nil
-	case x.Kind != pgquery.A_Expr_Kind_AEXPR_OP:
-		return nil, b.unsupported(x, "this operator for rows")
+	return o.combine(junction, len(left), func(i int) (*plan.Expr, error) { return o.testFields(name, left[i], right[i]) })
+}
+
+// orderFields binds (a, b) < (x, y) as a <= x AND (a < x OR b < y). The first condition is for indexes.
+func (o *operation) orderFields(name string, left, right []*plan.Expr) (*plan.Expr, error) {
+	if len(left) == 1 {
+		return o.testFields(name, left[0], right[0])
 	}
-	switch name {
-	case "=":
-		return pairwise(pgquery.BoolExprType_AND_EXPR), nil
-	case "<>", "!=":
-		return pairwise(pgquery.BoolExprType_OR_EXPR), nil
-	case "<", ">", "<=", ">=":
-		if err := nesting.Query.Check(len(left)); err != nil { // each field adds levels
+	b := o.binder
+	return b.computeEachOnce([]*plan.Expr{left[0], right[0]}, func(pair []*plan.Expr) (*plan.Expr, error) {
+		orEqual, err := o.testFields(name[:1]+"=", pair[0], pair[1])
+		if err != nil {
 			return nil, err
 		}
-		return rowInequalityNode(x, name, left, right), nil
-	}
-	return nil, sqlstate.New(sqlstate.FeatureNotSupported, "could not determine interpretation of row comparison operator %s", name).At(b.positionOf(x.Location))
+		strict, err := o.testFields(name[:1], pair[0], pair[1])
+		if err != nil {
+			return nil, err
+		}
+		rest, err := o.orderFields(name, left[1:], right[1:])
+		if err != nil {
+			return nil, err
+		}
+		o.refuseVolatileCopy(left[0])
+		o.refuseVolatileCopy(right[0])
+		decided, copies := &plan.Expr{Op: plan.Or, Type: plan.Boolean, Args: []*plan.Expr{strict, rest}, At: o.at}, 1
+		if plan.IsVolatile(rest) { // a null decides too, but OR would go on after it
+			decided.Op, decided.Args, copies = plan.Case, []*plan.Expr{plan.Negation(strict), rest, strict}, 2
+		}
+		return &plan.Expr{Op: plan.And, Type: plan.Boolean, Args: []*plan.Expr{orEqual, decided}, At: o.at}, b.countCopies(strict, copies)
+	})
 }
 
-// rowBetweenNode writes BETWEEN of a row constructor as two comparisons of rows, in which nulls are not values as they are in records.
-// It returns nil for other operators.
-func rowBetweenNode(x *pgquery.A_Expr) *pgquery.Node {
-	ends, at := x.Rexpr.GetList().GetItems(), x.Location
-	inRange := func(low, high *pgquery.Node) *pgquery.Node {
-		return logicNode(pgquery.BoolExprType_AND_EXPR, at,
-			comparisonNode(pgquery.A_Expr_Kind_AEXPR_OP, ">=", x.Lexpr, low, at), comparisonNode(pgquery.A_Expr_Kind_AEXPR_OP, "<=", x.Lexpr, high, at))
-	}
-	var n *pgquery.Node
-	switch x.Kind {
-	case pgquery.A_Expr_Kind_AEXPR_BETWEEN, pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN:
-		n = inRange(ends[0], ends[1])
-	case pgquery.A_Expr_Kind_AEXPR_BETWEEN_SYM, pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM:
-		n = logicNode(pgquery.BoolExprType_OR_EXPR, at, inRange(ends[0], ends[1]), inRange(ends[1], ends[0]))
-	}
-	if x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN || x.Kind == pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM {
-		return logicNode(pgquery.BoolExprType_NOT_EXPR, at, n)
-	}
-	return n
+// testFields applies an operator to a pair of fields.
+func (o *operation) testFields(name string, left, right *plan.Expr) (*plan.Expr, error) {
+	return o.withFields(left, right, func(left, right *plan.Expr) (*plan.Expr, error) { return o.test(name, left, right) })
 }
 
-// rowInequalityNode writes (a, b) < (x, y) as a <= x and (a < x or b < y). The first condition is for indexes.
-func rowInequalityNode(x *pgquery.A_Expr, name string, left, right []*pgquery.Node) *pgquery.Node {
-	qualifier, at := slices.Clip(x.Name[:len(x.Name)-1]), x.Location
-	compare := func(name string) *pgquery.Node {
-		return pgquery.MakeAExprNode(pgquery.A_Expr_Kind_AEXPR_OP, append(qualifier, pgquery.MakeStrNode(name)), left[0], right[0], at)
+// withFields calls bind for a pair of fields as the only operands of an operator. Each pair has a collation of its own.
+func (o *operation) withFields(left, right *plan.Expr, bind func(left, right *plan.Expr) (*plan.Expr, error)) (*plan.Expr, error) {
+	b := o.binder
+	defer b.restoreOperands(b.withoutOperands())
+	b.collation = plan.MergeCollations(left.Type.Collation, right.Type.Collation)
+	e, err := bind(o.keepingDomain(left), o.keepingDomain(right))
+	if err != nil {
+		return nil, err
 	}
-	if len(left) == 1 {
-		return compare(name)
-	}
-	rest := rowInequalityNode(x, name, left[1:], right[1:])
-	return logicNode(pgquery.BoolExprType_AND_EXPR, at, compare(name[:1]+"="), logicNode(pgquery.BoolExprType_OR_EXPR, at, compare(name[:1]), rest))
+	return b.deriveCollation(e, nil)
 }
 
-// rowInList rewrites (a, b) IN ((1, 2), (3, 4)) as comparisons; name is "<>" for NOT IN. It returns nil if the left
-// operand is not a row.
-func (b *binder) rowInList(x *pgquery.A_Expr, name string) (*pgquery.Node, error) {
-	if x.Lexpr.GetRowExpr() == nil {
-		return nil, nil
-	}
-	var parts []*pgquery.Node
-	for _, item := range x.Rexpr.GetList().GetItems() {
-		parts = append(parts, comparisonNode(pgquery.A_Expr_Kind_AEXPR_OP, "=", x.Lexpr, item, x.Location))
-		if item.GetSubLink() != nil { // whose value is a record, and not its columns
-			parts[len(parts)-1].GetAExpr().Lexpr = nestedAsRecords([]*pgquery.Node{x.Lexpr})[0]
+// combine returns the AND or OR of n conditions.
+func (o *operation) combine(junction plan.Op, n int, condition func(i int) (*plan.Expr, error)) (_ *plan.Expr, err error) {
+	terms := make([]*plan.Expr, n)
+	for i := range terms {
+		if terms[i], err = condition(i); err != nil {
+			return nil, err
 		}
 	}
-	anyEqual := logicNode(pgquery.BoolExprType_OR_EXPR, x.Location, parts...)
+	if n == 1 {
+		return terms[0], nil
+	}
+	return &plan.Expr{Op: junction, Type: plan.Boolean, Args: terms, At: o.at}, nil
+}
+
+// distinctRows binds IS [NOT] DISTINCT FROM of two rows.
+func (o *operation) distinctRows(left, right []*plan.Expr, isNegated bool) (*plan.Expr, error) {
+	if err := o.checkRowLengths(left, right); err != nil {
+		return nil, err
+	}
+	o.isImplied = true
+	junction := plan.Or
+	if isNegated {
+		junction = plan.And
+	}
+	return o.combine(junction, len(left), func(i int) (*plan.Expr, error) {
+		o.count = i // a null needs no operator, but has its place among the applied ones
+		e, err := o.withFields(left[i], right[i], o.distinct)
+		if err == nil && isNegated {
+			e = plan.Negation(e)
+		}
+		return e, err
+	})
+}
+
+// rowInList binds (a, b) IN ((1, 2), (3, 4)). name is <> for NOT IN.
+func (o *operation) rowInList(name string, left []*plan.Expr, items []rowOperand) (*plan.Expr, error) {
+	for _, field := range left {
+		if err := o.binder.countCopies(field, len(items)-1); err != nil {
+			return nil, err
+		}
+	}
+	junction := plan.Or
 	if name == "<>" {
-		return logicNode(pgquery.BoolExprType_NOT_EXPR, x.Location, anyEqual), nil
+		junction = plan.And
 	}
-	return anyEqual, nil
+	return o.combine(junction, len(items), func(i int) (*plan.Expr, error) { return o.compareRow(name, left, items[i]) })
 }
 
-// rowSubqueryAlias is the alias that rowInSubquery gives its subquery. No other table has it.
-const rowSubqueryAlias = "rows of the subquery"
-
-// isColumnOfRowSubquery reports whether rowInSubquery has made an expression.
-func isColumnOfRowSubquery(n *pgquery.Node) bool {
-	fields := n.GetColumnRef().GetFields()
-	return len(fields) == 2 && fields[0].GetString_().GetSval() == rowSubqueryAlias
-}
-
-// checkRowSubquery returns an error if a subquery in FROM is that of rowInSubquery, and its columns are not as many as
-// those of the row.
-func checkRowSubquery(a *pgquery.Alias, out []namedColumn) error {
-	switch {
-	case a.GetAliasname() != rowSubqueryAlias || len(out) == len(a.Colnames):
-		return nil
-	case len(out) > len(a.Colnames):
-		return sqlstate.New(sqlstate.SyntaxError, "subquery has too many columns")
-	}
-	return sqlstate.New(sqlstate.SyntaxError, "subquery has too few columns")
-}
-
-// rowInSubquery rewrites (a, b) IN (SELECT ...) with EXISTS. isFilter is true if the condition filters rows, so that null
-// and false are alike. Otherwise the result is a CASE that is null if no row is equal and a comparison is null.
-func (b *binder) rowInSubquery(l *pgquery.SubLink, isFilter bool) (*pgquery.Node, error) {
-	row := l.Testexpr.GetRowExpr()
-	query := l.Subselect.GetSelectStmt()
-	if l.SubLinkType != pgquery.SubLinkType_ANY_SUBLINK || (len(l.OperName) > 0 && l.OperName[len(l.OperName)-1].GetString_().GetSval() != "=") {
-		return nil, b.unsupported(row, "a row with this kind of subquery")
-	}
-	if slices.ContainsFunc(row.Args, isStar) {
-		return nil, b.unsupported(row, "a row with a star in front of IN or ANY")
-	}
-	const name = rowSubqueryAlias
-	columns := make([]*pgquery.Node, len(row.Args))
-	equalities := make([]*pgquery.Node, len(row.Args))
-	for i, a := range row.Args {
-		column := "column " + strconv.Itoa(i+1)
-		columns[i] = pgquery.MakeStrNode(column)
-		equalities[i] = comparisonNode(pgquery.A_Expr_Kind_AEXPR_OP, "=", a, pgquery.MakeColumnRefNode([]*pgquery.Node{pgquery.MakeStrNode(name), columns[i]}, l.Location), l.Location)
-		if l.OperName != nil {
-			equalities[i].GetAExpr().Name = l.OperName
+// rowBetween binds BETWEEN of a row constructor.
+func (o *operation) rowBetween(x *pgquery.A_Expr, left []*plan.Expr, ends []rowOperand) (*plan.Expr, error) {
+	comparisons := 0
+	return o.inRange(x, func(name string, end int) (*plan.Expr, error) {
+		e, err := o.compareRow(name, left, ends[end])
+		comparisons++
+		if err == nil && comparisons > 1 {
+			err = o.binder.countCopies(e, 1)
 		}
-	}
-	exists := func(condition *pgquery.Node) *pgquery.Node {
-		from := &pgquery.Node{Node: &pgquery.Node_RangeSubselect{RangeSubselect: &pgquery.RangeSubselect{
-			Subquery: &pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: query}}, Alias: &pgquery.Alias{Aliasname: name, Colnames: columns},
-		}}}
-		one := pgquery.MakeResTargetNodeWithVal(pgquery.MakeAConstIntNode(1, l.Location), l.Location)
-		return &pgquery.Node{Node: &pgquery.Node_SubLink{SubLink: &pgquery.SubLink{
-			SubLinkType: pgquery.SubLinkType_EXISTS_SUBLINK, Location: l.Location,
-			Subselect: &pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: &pgquery.SelectStmt{
-				TargetList: []*pgquery.Node{one}, FromClause: []*pgquery.Node{from}, WhereClause: condition, Op: pgquery.SetOperation_SETOP_NONE,
-			}}},
-		}}}
-	}
-	equal := logicNode(pgquery.BoolExprType_AND_EXPR, l.Location, equalities...)
-	if isFilter {
-		return exists(equal), nil
-	}
-	null := &pgquery.Node{Node: &pgquery.Node_BooleanTest{BooleanTest: &pgquery.BooleanTest{Arg: equal, Booltesttype: pgquery.BoolTestType_IS_UNKNOWN, Location: l.Location}}}
-	when := func(condition, result *pgquery.Node) *pgquery.Node {
-		return &pgquery.Node{Node: &pgquery.Node_CaseWhen{CaseWhen: &pgquery.CaseWhen{Expr: condition, Result: result, Location: l.Location}}}
-	}
-	truth := func(v bool) *pgquery.Node {
-		return &pgquery.Node{Node: &pgquery.Node_AConst{AConst: &pgquery.A_Const{Val: &pgquery.A_Const_Boolval{Boolval: &pgquery.Boolean{Boolval: v}}, Location: l.Location}}}
-	}
-	unknown := &pgquery.Node{Node: &pgquery.Node_AConst{AConst: &pgquery.A_Const{Isnull: true, Location: l.Location}}}
-	return &pgquery.Node{Node: &pgquery.Node_CaseExpr{CaseExpr: &pgquery.CaseExpr{
-		Args: []*pgquery.Node{when(exists(equal), truth(true)), when(exists(null), unknown)}, Defresult: truth(false), Location: l.Location,
-	}}}, nil
+		return e, err
+	})
 }
 
-// rewriteRowInConjuncts rewrites each conjunct (a, b) IN (SELECT ...) of a WHERE clause as EXISTS.
-func (b *binder) rewriteRowInConjuncts(n *pgquery.Node) (*pgquery.Node, error) {
-	if and := n.GetBoolExpr(); and != nil && and.Boolop == pgquery.BoolExprType_AND_EXPR {
-		parts := make([]*pgquery.Node, len(and.Args))
-		for i, a := range and.Args {
-			var err error
-			if parts[i], err = b.rewriteRowInConjuncts(a); err != nil {
-				return nil, err
-			}
+// rowAnyOfQuery binds IN, ANY or ALL of a row constructor and a subquery, which has been bound as rel.
+func (o *operation) rowAnyOfQuery(l *pgquery.SubLink, name string, rel plan.Rel, out []namedColumn) (*plan.Expr, error) {
+	b, all := o.binder, l.SubLinkType == pgquery.SubLinkType_ALL_SUBLINK
+	defer b.restoreOperands(b.withoutOperands())
+	o.node, o.isImplied = nil, true // stored SQL has only one operator for all fields
+	left, err := b.expandedList(o.scope, l.Testexpr.GetRowExpr().Args)
+	if err = cmp.Or(err, checkColumnCount(len(out), len(left), o.at)); err != nil {
+		return nil, err
+	}
+	right := make([]*plan.Expr, len(out))
+	for i, c := range out {
+		right[i] = plan.ColumnRef(c.id, plan.Collated(c.typ, plan.Implicit(c.typ.Collation)))
+	}
+	if err := o.checkRowComparison(name, left, right); err != nil {
+		return nil, err
+	}
+	if all || name != "=" || !listsFields(l.Testexpr) {
+		b.laterRowForm = "this comparison of a row with a subquery"
+	}
+	converted := &plan.Project{Input: rel}
+	e := &plan.Expr{Op: quantifier(all), Type: plan.Boolean, Test: tests[name], Sub: converted, At: o.at}
+	for i := range left {
+		test, err := o.testFields(name, left[i], right[i])
+		if err != nil {
+			return nil, err
 		}
-		return logicNode(and.Boolop, and.Location, parts...), nil
+		if !o.comparesWithColumn(test, right[i]) {
+			return b.computeEachOnce(left, func(left []*plan.Expr) (*plan.Expr, error) {
+				test, err := o.compareFields(name, left, right)
+				if err != nil {
+					return nil, err
+				}
+				return b.quantifiedTest(test, rel, all), nil
+			})
+		}
+		e.Args = append(e.Args, test.Args[0])
+		converted.Columns = append(converted.Columns, plan.Computed{ID: b.newID(), Expr: test.Args[1]})
 	}
-	if l := n.GetSubLink(); l != nil && l.Testexpr.GetRowExpr() != nil {
-		return b.rowInSubquery(l, true)
-	}
-	return n, nil
-}
-
-func comparisonNode(k pgquery.A_Expr_Kind, name string, left, right *pgquery.Node, at int32) *pgquery.Node {
-	return pgquery.MakeAExprNode(k, []*pgquery.Node{pgquery.MakeStrNode(name)}, left, right, at)
-}
-
-// logicNode returns the syntax tree of AND, OR or NOT of parts. AND or OR of one part is that part.
-func logicNode(logic pgquery.BoolExprType, at int32, parts ...*pgquery.Node) *pgquery.Node {
-	if len(parts) == 1 && logic != pgquery.BoolExprType_NOT_EXPR {
-		return parts[0]
-	}
-	return pgquery.MakeBoolExprNode(logic, parts, at)
+	return e, nil
 }

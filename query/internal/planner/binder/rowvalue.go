@@ -27,7 +27,11 @@ func (b *binder) rowExpr(s *scope, x *pgquery.RowExpr) (*plan.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	at := b.positionOf(x.Location)
+	return b.constructRow(parts, b.positionOf(x.Location))
+}
+
+// constructRow returns the record of a ROW with the given fields.
+func (b *binder) constructRow(parts []*plan.Expr, at int) (*plan.Expr, error) {
 	if len(parts) > maxColumns {
 		return nil, sqlstate.New(sqlstate.TooManyColumns, "ROW expressions can have at most %d entries", maxColumns).At(at)
 	}

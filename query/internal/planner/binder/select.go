@@ -117,10 +117,6 @@ func (b *binder) bindWhere(c *selectClauses, where *pgquery.Node) error {
 		return nil
 	}
 	c.scope.groups, c.scope.place = nil, "WHERE"
-	where, err := b.rewriteRowInConjuncts(where)
-	if err != nil {
-		return err
-	}
 	cond, err := b.condition(c.scope, where, "WHERE")
 	if err != nil {
 		return err
@@ -525,7 +521,7 @@ type distinctness struct {
 func (b *binder) project(rel plan.Rel, out []namedColumn, exprs []*plan.Expr, keys []plan.Key, distinct distinctness) (plan.Rel, []namedColumn, error) {
 	p, last := &plan.Project{Input: rel}, &plan.Project{}
 	needsFinalProjection := false // last computes or removes a column
-	mayPostpone := len(keys) > 0 && distinct == (distinctness{}) && b.repeated == 0
+	mayPostpone := len(keys) > 0 && distinct == (distinctness{})
 	setsConfig := mayPostpone && slices.ContainsFunc(exprs, func(e *plan.Expr) bool { return plan.CallsOf(e)&plan.CallsSetConfig != 0 })
 	for i, e := range exprs {
 		e = b.unknownAsText(e)

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -28,80 +29,137 @@ func (b *binder) bindUpdate(s *pgquery.UpdateStmt) (*Change, error) {
 		return nil, err
 	}
 	t := w.table
-	next, err := b.assignments(t, w.scope, s.TargetList)
+	next, records, err := b.assignments(t, w.scope, s.TargetList)
 	if err != nil {
 		return nil, err
 	}
-	return b.buildChange(&Change{Table: t}, w.rel, w.target.columns[:len(t.Columns)], next, w.others(), s.Relation, s.ReturningList)
+	return b.buildChange(&Change{Table: t}, withComputed(w.rel, records), w.target.columns[:len(t.Columns)], next, w.others(), s.Relation, s.ReturningList)
 }
 
-// assignments binds a SET clause. It returns the new value of each column of the table, which is the first
-// source of the scope.
+// assignments binds a SET clause. It returns the new value of each column of the table, which is the first source of the scope. These values
+// refer to records, which the caller must compute for each changed row: one for each SET (a, b) = (SELECT ...).
 //
 // All expressions see the old row, so SET a = b, b = a swaps the columns.
-func (b *binder) assignments(t *catalog.Table, s *scope, list []*pgquery.Node) ([]*plan.Expr, error) {
-	next := make([]*plan.Expr, len(t.Columns))
+func (b *binder) assignments(t *catalog.Table, s *scope, list []*pgquery.Node) (next []*plan.Expr, records []plan.Computed, err error) {
+	next = make([]*plan.Expr, len(t.Columns))
 	for i, c := range s.sources[0].columns[:len(t.Columns)] { // without system columns
 		next[i] = plan.ColumnRef(c.id, c.typ)
 	}
-	whole := map[int]bool{} // by assigned column: whether all of it was assigned, or only parts
+	whole := map[int]bool{}    // by assigned column: whether all of it was assigned, or only parts
+	var values []assignedValue // of the next items
 	for _, n := range list {
 		r := n.GetResTarget()
 		at := b.positionOf(r.Location)
 		named, err := tableColumn(b.through.named(t), r.Name, at)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		i, err := b.through.storedColumn(named, catalog.Update)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		b.requireOnTarget(t, catalog.MayUpdate, named)
 		if wasWhole, assigned := whole[i]; assigned && (wasWhole || len(r.Indirection) == 0) {
-			return nil, sqlstate.New(sqlstate.SyntaxError, "multiple assignments to same column %q", r.Name).At(at)
+			return nil, nil, sqlstate.New(sqlstate.SyntaxError, "multiple assignments to same column %q", r.Name).At(at)
 		}
 		whole[i], b.assigned = len(r.Indirection) == 0, append(b.assigned, i)
-		if next[i], err = b.assignment(s, &t.Columns[i], next[i], r); err != nil {
-			return nil, err
+		if len(values) == 0 {
+			if values, records, err = b.assignedValues(s, r, records); err != nil {
+				return nil, nil, err
+			}
 		}
+		if next[i], err = b.assignment(s, &t.Columns[i], next[i], r, values[0]); err != nil {
+			return nil, nil, err
+		}
+		values = values[1:]
 	}
-	return next, nil
+	return next, records, nil
+}
+
+// An assignedValue is the right side of SET for one column: either syntax, or a column of a subquery.
+type assignedValue struct {
+	node   *pgquery.Node
+	column *plan.Expr
+}
+
+// assignedValues returns the value of an item of SET. For the first item of SET (a, b) = ... it returns those of all its items, each of which has
+// a copy of the right side. It appends the record of a subquery with several columns to records.
+func (b *binder) assignedValues(s *scope, r *pgquery.ResTarget, records []plan.Computed) (values []assignedValue, _ []plan.Computed, err error) {
+	m, at := r.Val.GetMultiAssignRef(), b.positionOf(r.Location)
+	switch row := m.GetSource().GetRowExpr(); {
+	case m == nil:
+		return []assignedValue{{node: r.Val}}, records, nil
+	case isScalarSubquery(m.Source):
+		return b.assignedColumns(s, m, records)
+	case row == nil:
+		return nil, nil, errNoRowSource(at)
+	case !listsFields(m.Source):
+		return nil, nil, b.unsupported(r, "SET of several columns to a row with a star")
+	case int(m.Ncolumns) != len(row.Args):
+		return nil, nil, errColumnCount(at)
+	}
+	for _, n := range m.Source.GetRowExpr().Args {
+		values = append(values, assignedValue{node: n})
+	}
+	return values, records, nil
+}
+
+// assignedColumns is assignedValues for a subquery.
+func (b *binder) assignedColumns(s *scope, m *pgquery.MultiAssignRef, records []plan.Computed) (values []assignedValue, _ []plan.Computed, err error) {
+	at := b.positionOf(m.Source.GetSubLink().Location)
+	rel, out, err := b.query(s, m.Source.GetSubLink().Subselect.GetSelectStmt(), queryOptions{})
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(out) != int(m.Ncolumns) {
+		return nil, nil, errColumnCount(at)
+	}
+	columns, fields := make([]*plan.Expr, len(out)), make([]value.Field, len(out))
+	for i, c := range out {
+		columns[i] = b.unknownAsText(plan.ColumnRef(c.id, c.typ))
+		fields[i] = value.Field{Name: c.name, Type: columns[i].Type.Base()}
+	}
+	if len(columns) == 1 {
+		return []assignedValue{{column: b.scalarSubquery(rel, columns[0], at)}}, records, nil
+	}
+	if plan.Volatile(rel) {
+		b.laterRowForm = "SET of several columns to a query that calls volatile functions"
+	}
+	// No client sees this record, so its fields need no output form.
+	row := &plan.Expr{Op: plan.Call, Type: value.AnonymousRecord(fields), Func: function.Scalars(function.RecordOf)[1], Args: columns, At: at}
+	record := plan.Computed{ID: b.newID(), Expr: b.scalarSubquery(rel, row, at)}
+	for i, c := range columns {
+		args := []*plan.Expr{plan.ColumnRef(record.ID, row.Type), plan.IntegerConstant(i), plan.IntegerConstant(int(c.Kind()))}
+		values = append(values, assignedValue{column: &plan.Expr{Op: plan.Call, Type: c.Type, Func: function.Scalars(function.FieldOf)[0], Args: args, At: at}})
+	}
+	return values, append(records, record), nil
+}
+
+// withComputed returns rel with further columns.
+func withComputed(rel plan.Rel, columns []plan.Computed) plan.Rel {
+	if len(columns) == 0 {
+		return rel
+	}
+	p := &plan.Project{Input: rel, Columns: columns}
+	passOn(p, plan.OutputSet(rel))
+	return p
 }
 
 // assignment binds one item of a SET clause, and returns the new value of its column c. old is the value before.
-func (b *binder) assignment(s *scope, c *catalog.Column, old *plan.Expr, r *pgquery.ResTarget) (*plan.Expr, error) {
-	val := r.Val
-	if m := val.GetMultiAssignRef(); m != nil && m.Source.GetSubLink() == nil { // (a, b) = (1, 2)
-		row := m.Source.GetRowExpr()
-		if row == nil {
-			return nil, errNoRowSource(b.positionOf(r.Location))
-		}
-		if slices.ContainsFunc(row.Args, isStar) {
-			return nil, b.unsupported(r, "SET of several columns to a row with a star")
-		}
-		if int(m.Ncolumns) != len(row.Args) {
-			return nil, errColumnCount(b.positionOf(r.Location))
-		}
-		val = row.Args[m.Colno-1]
-	}
+func (b *binder) assignment(s *scope, c *catalog.Column, old *plan.Expr, r *pgquery.ResTarget, v assignedValue) (*plan.Expr, error) {
 	switch {
-	case (c.Identity == catalog.Always || c.Generated != "") && val.GetSetToDefault() == nil:
+	case (c.Identity == catalog.Always || c.Generated != "") && v.node.GetSetToDefault() == nil:
 		return nil, errGenerated("column %q can only be updated to DEFAULT", c)
-	case val.GetMultiAssignRef() != nil:
-		e, err := b.subqueryColumn(s, val.GetMultiAssignRef())
-		if err != nil {
-			return nil, err
-		}
-		if len(r.Indirection) > 0 {
-			return b.assignPart(s, old, r, e)
-		}
-		return b.assign(e, c)
+	case v.column != nil && len(r.Indirection) > 0:
+		return b.assignPart(s, old, r, v.column)
+	case v.column != nil:
+		return b.assign(v.column, c)
 	case len(r.Indirection) > 0:
-		return b.assignSubscripts(s, old, r, val)
-	case val.GetSetToDefault() != nil:
+		return b.assignSubscripts(s, old, r, v.node)
+	case v.node.GetSetToDefault() != nil:
 		return b.defaultOrNull(c)
 	}
-	e, err := b.expr(s, val)
+	e, err := b.expr(s, v.node)
 	if err != nil {
 		return nil, err
 	}
@@ -114,29 +172,6 @@ func errNoRowSource(at int) error {
 
 func errColumnCount(at int) error {
 	return sqlstate.New(sqlstate.SyntaxError, "number of columns does not match number of values").At(at)
-}
-
-// subqueryColumn binds one column of SET (a, b) = (SELECT ...) as a scalar subquery. The query runs for each column, so it must
-// return the same row each time.
-func (b *binder) subqueryColumn(s *scope, m *pgquery.MultiAssignRef) (*plan.Expr, error) {
-	l := m.Source.GetSubLink()
-	at := b.positionOf(l.Location)
-	if l.SubLinkType != pgquery.SubLinkType_EXPR_SUBLINK {
-		return nil, errNoRowSource(at)
-	}
-	b.repeated++
-	defer func() { b.repeated-- }()
-	rel, out, err := b.query(s, l.Subselect.GetSelectStmt(), queryOptions{})
-	switch {
-	case err != nil:
-		return nil, err
-	case len(out) != int(m.Ncolumns):
-		return nil, errColumnCount(at)
-	case len(out) > 1 && plan.Volatile(rel):
-		return nil, b.unsupported(l, "SET of several columns to a query that calls volatile functions")
-	}
-	e := b.unknownAsText(plan.ColumnRef(out[m.Colno-1].id, out[m.Colno-1].typ))
-	return &plan.Expr{Op: plan.Scalar, Type: e.Type, Sub: &plan.Project{Input: rel, Columns: []plan.Computed{{ID: b.newID(), Expr: e}}}, At: at}, nil
 }
 
 // BindDelete binds a DELETE. The parameters are those of Bind.
@@ -239,7 +274,7 @@ func (b *binder) filterChangedRows(w *changedRows, cond *pgquery.Node) (err erro
 	w.rel, w.scope.place = filter, "WHERE"
 	if current := cond.GetCurrentOfExpr(); current != nil {
 		filter.Cond, err = b.currentRowCondition(w.target, current)
-	} else if cond, err = b.rewriteRowInConjuncts(cond); err == nil {
+	} else {
 		filter.Cond, err = b.condition(w.scope, cond, "WHERE")
 	}
 	return err

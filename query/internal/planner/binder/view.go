@@ -60,7 +60,7 @@ func (b *binder) viewQuery(t *catalog.Table, opts queryOptions) (plan.Rel, []nam
 func (b *binder) enterView(t *catalog.Table) (leave func()) {
 	saved := *b
 	b.sql, b.bytes, b.runes, b.systemColumns = t.View.Query, 0, 0, nil
-	b.needs, b.names, b.repeated = nil, nil, 0
+	b.needs, b.names = nil, nil
 	b.views = append(slices.Clip(b.views), t)
 	return func() {
 		for _, n := range b.needs {
@@ -70,7 +70,7 @@ func (b *binder) enterView(t *catalog.Table) (leave func()) {
 			saved.needs = append(saved.needs, n)
 		}
 		b.sql, b.bytes, b.runes, b.systemColumns = saved.sql, saved.bytes, saved.runes, saved.systemColumns
-		b.needs, b.names, b.repeated = saved.needs, saved.names, saved.repeated
+		b.needs, b.names = saved.needs, saved.names
 		b.views = saved.views
 	}
 }

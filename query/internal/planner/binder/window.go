@@ -447,7 +447,6 @@ func (w *windowCollector) addWindows(b *binder, rel plan.Rel) plan.Rel {
 	// Longer sort orders come first, so that their prefixes can reuse them.
 	sorting.Stable(w.all, func(x, y *windowSpec) int { return len(y.partitionBy) + len(y.keys) - len(x.partitionBy) - len(x.keys) })
 	var sorted []plan.Key
-	reproducible := b.repeated == 0 // whether the present order is reproducible at each reference of a CTE
 	for _, d := range w.all {
 		interrupt.Check(b.ctx)
 		var order []plan.Key
@@ -455,13 +454,8 @@ func (w *windowCollector) addWindows(b *binder, rel plan.Rel) plan.Rel {
 			order = append(order, plan.Key{Expr: e})
 		}
 		order = slices.DeleteFunc(append(order, d.keys...), func(k plan.Key) bool { return k.Expr.Op != plan.Column })
-		if !reproducible || len(order) > len(sorted) || !slices.EqualFunc(order, sorted[:len(order)], sameKey) {
-			sorted, reproducible = order, true
-			if b.repeated > 0 { // see makeDeterministic
-				for _, id := range rel.Outputs() {
-					order = append(order, plan.Key{Expr: b.unknownAsText(plan.ColumnRef(id, plan.ColumnType(rel, id)))})
-				}
-			}
+		if len(order) > len(sorted) || !slices.EqualFunc(order, sorted[:len(order)], sameKey) {
+			sorted = order
 			rel = &plan.Sort{Input: rel, Keys: order}
 		}
 		rel = &plan.Window{Input: rel, By: d.partitionBy, Keys: d.keys, Funcs: d.funcs}

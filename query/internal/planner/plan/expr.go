@@ -38,7 +38,7 @@ const (
 	Least               // values of one kind
 	Exists              // reports whether Sub has a row
 	Scalar              // the value that Sub returns, null if it has no row
-	AnyOf               // a value to compare with the rows of Sub by Test: true if one passes
+	AnyOf               // the fields of a row to compare with the rows of Sub by Test, as CompareRows does: true if one passes
 	AllOf               // the same: true if all pass
 	Let                 // a value that is computed once, as column ID, and an expression that refers to it
 )
@@ -194,8 +194,10 @@ func (e *Expr) String() string {
 		return fmt.Sprintf("%s::%v", args(""), e.Type)
 	case Exists, Scalar, AnyOf, AllOf:
 		name := map[Op]string{Exists: "exists", Scalar: "scalar", AnyOf: "any", AllOf: "all"}[e.Op]
-		if len(e.Args) > 0 {
+		if len(e.Args) == 1 {
 			name = args("") + " " + e.Test.String() + " " + name
+		} else if len(e.Args) > 1 {
+			name = "(" + args(", ") + ") " + e.Test.String() + " " + name
 		}
 		return name + "(...)"
 	}

@@ -186,7 +186,7 @@ func nullRejecting(e *Expr) (s ColumnSet) {
 	case Or:
 		return intersectAll(e.Args, nullRejecting)
 	case AnyOf:
-		return nullPropagating(e.Args[0])
+		return rowNullRejecting(e)
 	case Not:
 		switch a := e.Args[0]; {
 		case a.Op == IsNull:

@@ -2,7 +2,7 @@ package plan
 
 import "github.com/phantomdb/phantomdb/query/value"
 
-// subquery optimizes the subquery of an expression. It replaces the expression if the result is known. ANY or ALL over
+// subquery optimizes the subquery of an expression. It replaces the expression if the result is known. ANY or ALL of one column over
 // exactly one row becomes a comparison, and a scalar subquery without FROM becomes its expression. It modifies e.
 func (o *optimizer) subquery(e *Expr) *Expr {
 	if e.Op == Exists {
@@ -26,7 +26,7 @@ func (o *optimizer) subquery(e *Expr) *Expr {
 		}
 		return constantFor(e, value.NewBool(e.Op == AllOf))
 	}
-	if e.Op != Scalar && hasExactlyOneRow(e.Sub) {
+	if len(e.Args) == 1 && hasExactlyOneRow(e.Sub) {
 		e = &Expr{Op: Compare, Type: Boolean, Test: e.Test, Args: []*Expr{e.Args[0], {Op: Scalar, Type: ColumnType(e.Sub, e.Sub.Outputs()[0]), Sub: e.Sub, At: e.At}}, At: e.At}
 		return fold(e)
 	}

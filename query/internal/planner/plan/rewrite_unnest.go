@@ -15,7 +15,7 @@ import (
 //     Only there do false and null mean the same.
 //   - A scalar subquery becomes a left join, if it provably has at most one row per outer row. Otherwise it stays, and
 //     raises its error for a second row at run time.
-//   - EXISTS elsewhere becomes the scalar subquery count(*) > 0.
+//   - EXISTS elsewhere becomes the scalar subquery count(*) > 0, and ANY or ALL of several columns another aggregate (rewrite_unnest_row.go).
 //
 // A subquery stays if a join could make it fail (rewrite_decorrelate_guards.go), or if one seek finds its value (distribute_seek.go).
 
@@ -156,11 +156,9 @@ func (o *optimizer) subqueryToSemiJoin(in Rel, c *Expr) (Rel, bool) {
 	if !o.mayAddJoin() {
 		return nil, false
 	}
-	var x *Expr
-	if c.Op != Exists {
-		if x = o.joinSubqueries(&in, c.Args[0]); ContainsSubquery(x) {
-			return nil, false
-		}
+	x := MapExprs(c.Args, func(a *Expr) *Expr { return o.joinSubqueries(&in, a) })
+	if slices.ContainsFunc(x, ContainsSubquery) {
+		return nil, false
 	}
 	sub, _ := o.copyWithNewIDs(c.Sub)
 	right, ok := p.decorrelate(sub)
@@ -170,13 +168,14 @@ func (o *optimizer) subqueryToSemiJoin(in Rel, c *Expr) (Rel, bool) {
 	if c.Op == Exists {
 		return newJoin(kind, in, right, p.conds), true
 	}
-	id := sub.Outputs()[0]
-	y := p.pin(Substitute(ColumnRef(id, ColumnType(sub, id)), p.deferred))
-	if c.Op == AllOf {
-		return o.allToAntiJoin(in, right, c, x, y, p.conds)
+	y := MapExprs(resultColumns(sub)[:len(x)], func(e *Expr) *Expr { return p.pin(Substitute(e, p.deferred)) })
+	switch {
+	case c.Op == AnyOf:
+		return newJoin(Semi, in, right, append(p.conds, rowComparison(c.Test, x, y, c.At))), true
+	case len(x) > 1:
+		return o.allRowsToAntiJoin(in, right, c, x, y, p.conds)
 	}
-	cond := &Expr{Op: Compare, Type: Boolean, Test: c.Test, Args: []*Expr{x, y}, At: c.At}
-	return newJoin(Semi, in, right, append(p.conds, cond)), true
+	return o.allToAntiJoin(in, right, c, x[0], y[0], p.conds)
 }
 
 // allToAntiJoin replaces a comparison with ALL by an anti join. A match is a row for which the comparison is false or
@@ -245,6 +244,10 @@ func (o *optimizer) joinSubqueries(in *Rel, e *Expr) *Expr {
 		switch e.Op {
 		case Scalar:
 			if n := o.joinScalar(in, e.Sub, e.Type, g); n != nil {
+				return n
+			}
+		case AnyOf, AllOf:
+			if n := o.joinQuantifiedRows(in, e, g); n != nil {
 				return n
 			}
 		case Exists:
