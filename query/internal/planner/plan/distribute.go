@@ -225,6 +225,9 @@ func (d *distributor) distribute(r Rel) (Rel, *fragment) {
 		if in, s := d.searchTable(r); in != nil || s != nil {
 			return in, s
 		}
+		if later, first := r.splitRowSubqueries(); later != nil {
+			return &Filter{d.gatherRows(first), d.distributeSubqueries(later)}, nil
+		}
 		in, s := d.distribute(r.Input)
 		if s == nil {
 			return &Filter{in, d.distributeSubqueries(r.Cond)}, nil

@@ -77,11 +77,15 @@ func (d *distributor) parameterize(r Rel) *WithParams {
 }
 
 // searchesByParams reports whether a condition with a parameter beyond d.params lets a large table be searched instead of scanned. A
-// lookup by key needs no query of its own.
+// lookup by key needs no query of its own, unless its rows are joined with a large table.
 func (d *distributor) searchesByParams(r Rel) bool {
-	switch r.(type) {
+	switch r := r.(type) {
 	case *Aggregate, *Limit:
 		if d.seeksPay(r) {
+			return true
+		}
+	case *Join:
+		if d.suppliesKeys(r.Left, r.Right, r) || (r.Kind == Inner && d.suppliesKeys(r.Right, r.Left, r)) {
 			return true
 		}
 	}
@@ -102,6 +106,15 @@ func (d *distributor) searchesByParams(r Rel) bool {
 		return true
 	}
 	return d.accessCost(s, conds) < d.accessCost(s, others) || d.cheapestSearch(s, conds) != nil && d.cheapestSearch(s, others) == nil
+}
+
+// suppliesKeys reports whether one side of a join is a lookup by a parameter beyond d.params, whose rows have keys of a large other side.
+func (d *distributor) suppliesKeys(side, other Rel, r *Join) bool {
+	f, ok := side.(*Filter)
+	if !ok || r.On == nil || !d.hasOuterParam(f.Cond) || !isKeyLookup(f, nil) {
+		return false
+	}
+	return d.rows(other) >= minIndexedRows && isKeyLookup(other, determinedColumns(nil, Conjuncts(r.On), OutputSet(other)))
 }
 
 // hasOuterParam reports whether a condition has a parameter beyond d.params.

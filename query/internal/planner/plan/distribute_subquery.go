@@ -1,5 +1,7 @@
 package plan
 
+import "slices"
+
 // Candidate plans share the subqueries of their conditions, so each is distributed once. A plan for a goal also repeats them: in its
 // fallback, for each min or max, and for nulls. Nested subqueries multiply these copies, so a statement has a budget for them.
 
@@ -31,6 +33,31 @@ func (d *distributor) distributeSubqueries(e *Expr) *Expr {
 		d.nestedOperators += nested
 		return c
 	})
+}
+
+// splitRowSubqueries divides the filter of a table that has subqueries for each row, which no fragment can run. first tests the conditions
+// that need none in the fragment, where they can bound its keys. later is nil if there is nothing to divide.
+func (r *Filter) splitRowSubqueries() (later *Expr, first Rel) {
+	if _, isTable := r.Input.(*Scan); !isTable || !slices.ContainsFunc(Conjuncts(r.Cond), hasRowSubquery) {
+		return nil, nil
+	}
+	var plain, rest []*Expr
+	for _, c := range Conjuncts(r.Cond) {
+		if hasRowSubquery(c) || IsVolatile(c) {
+			rest = append(rest, c)
+		} else {
+			plain = append(plain, c)
+		}
+	}
+	if plain == nil {
+		return nil, nil
+	}
+	return Conjunction(rest), addFilter(r.Input, plain)
+}
+
+// hasRowSubquery reports whether an expression has a subquery whose result depends on the row.
+func hasRowSubquery(e *Expr) bool {
+	return (e.Sub != nil && readsRow(e)) || slices.ContainsFunc(e.Args, hasRowSubquery)
 }
 
 // mayPlanGoals reports whether the statement is within maxNestedOperators.

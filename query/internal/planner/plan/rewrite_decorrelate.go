@@ -105,9 +105,14 @@ func (p *decorrelator) extract(r Rel) (Rel, bool) {
 		return p.aggregate(r)
 	case *Join:
 		return p.join(r)
+	case *Set:
+		return p.union(r)
 	case *Sort:
 		return p.decorrelate(r.Input)
 	case *Limit:
+		if p.hasCorrelatedUnion(r) { // a run for each outer row can stop early in each side, and a join could not
+			return nil, false
+		}
 		// The limit applies per outer row. It is dropped if it never removes a row.
 		if r.Offset != nil || r.Count.Op != Constant || r.Count.Value.Int() < 1 {
 			return nil, false

@@ -96,10 +96,13 @@ func (o *optimizer) unnestLateralInOrder(r *Join, lists bool) Rel {
 	return o.restoreOrder(joined, exposed, keys)
 }
 
-// unnestJoin removes the subqueries in the condition of an inner join, where that is possible.
+// unnestJoin removes the subqueries in the condition of an inner or left join, where that is possible.
 func (o *optimizer) unnestJoin(r *Join) Rel {
-	if r.Kind != Inner || r.On == nil || !ContainsSubquery(r.On) {
+	if (r.Kind != Inner && r.Kind != Left) || r.On == nil || !ContainsSubquery(r.On) {
 		return r
+	}
+	if r.Kind == Left {
+		return o.unnestLeftJoin(r)
 	}
 	c := *r
 	c.On = nil
