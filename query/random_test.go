@@ -73,6 +73,23 @@ func TestRandomRowsRead(t *testing.T) {
 	t.Log(all)
 }
 
+// The work of a statement with a subquery grows no faster than on PostgreSQL. It is not parallel, because it counts the work of the process.
+func TestRandomGrowth(t *testing.T) {
+	slowtest.Mark(t)
+	ask := postgres.Need(t, "jit=off", "max_parallel_workers_per_gather=0", "statement_timeout=5s").Ask(t)
+	work := func() int64 { return reads.Total().Keys + stats.MirrorRows.Load() + stats.RevisitedRows.Load() }
+	s := boot(t, 1, 0).Engines[0].Session()
+	defer s.Close(t.Context())
+	s.Warn = func(*sqlstate.Error) {} // about the tables that it drops
+	first := harness.Seed()
+	t.Logf("seeds from %d (PHANTOM_SEED)", first)
+	var all random.Counts
+	for i := range uint64(sqltest.Rounds(1, 20)) {
+		all.Add(random.Growth(t, first+i, sqltest.Rounds(40, 200), ask, func(sql string) ([][]value.Value, error) { return rowsOf(t, s, sql) }, work))
+	}
+	t.Log(all)
+}
+
 // compared compares rounds of random statements with PostgreSQL, the given number in the standard mode. Each has a session
 // and a seed of its own.
 func compared(t *testing.T, standard int, round func(i, seed uint64, s *query.Session, ask random.Ask) random.Counts) {

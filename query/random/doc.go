@@ -11,7 +11,8 @@
 //
 // [Calls] also compares how often, and with which arguments, the statements call a volatile function.
 //
-// [RowsRead] also compares how many rows both servers read, for tables with indexes and the statements of an application.
+// [RowsRead] also compares how many rows both servers read, for tables with indexes and the statements of an application. [Growth]
+// compares how their work grows with the tables, for queries and changes with subqueries.
 //
 // [Guards] needs no second server. Its statements keep what can fail from the rows on which it would, so an error is wrong.
 //

@@ -43,7 +43,7 @@ func RowsRead(t testing.TB, seed uint64, statements int, ask Ask, run Run, read 
 			counts.Open++
 			continue
 		}
-		compareRowsRead(t, seed, script[i], answers[i].Rows, scannedRows(answers[i+1].Rows), run, read)
+		compareRowsRead(t, seed, script[i], answers[i].Rows, rowsOfOperators(answers[i+1].Rows, explainedScan), run, read)
 		if len(answers[i].Rows) == 0 {
 			counts.None++
 		} else {
@@ -75,12 +75,12 @@ func compareRowsRead(t testing.TB, seed uint64, sql string, expected []string, t
 var (
 	explainedRows = regexp.MustCompile(`\(actual rows=([\d.]+) loops=(\d+)\)`)
 	explainedScan = regexp.MustCompile(`\b(Seq|Index|Index Only|Bitmap Heap) Scan\b`)
-	removedRows   = regexp.MustCompile(`Rows Removed by (?:Filter|Index Recheck): (\d+)`)
+	removedRows   = regexp.MustCompile(`Rows Removed by (?:Filter|Join Filter|Index Recheck): (\d+)`)
 )
 
-// scannedRows adds up the rows that the scans of tables and indexes have read, by the lines of PostgreSQL's EXPLAIN ANALYZE. A search
+// rowsOfOperators adds up the rows that some operators have returned or removed, by the lines of PostgreSQL's EXPLAIN ANALYZE. A search
 // that finds nothing counts as one.
-func scannedRows(lines []string) int64 {
+func rowsOfOperators(lines []string, operators *regexp.Regexp) int64 {
 	number := func(text string) float64 {
 		n, _ := strconv.ParseFloat(text, 64) // the patterns only match numbers
 		return n
@@ -89,7 +89,7 @@ func scannedRows(lines []string) int64 {
 	for _, line := range lines {
 		if m := removedRows.FindStringSubmatch(line); m != nil {
 			sum += number(m[1]) * loops
-		} else if m := explainedRows.FindStringSubmatch(line); m != nil && explainedScan.MatchString(line) {
+		} else if m := explainedRows.FindStringSubmatch(line); m != nil && operators.MatchString(line) {
 			loops = number(m[2])
 			sum += max(number(m[1]), 1) * loops
 		} else if m != nil || strings.Contains(line, "never executed") {

@@ -89,6 +89,8 @@ var applicationStatements = []string{
 	"select a.id from accounts a where {a:where} or {a:where} order by 1",
 	"select count(*), sum(e.amount) from events e where ({e:where} or {e:where}) and e.amount > 3",
 	"select a.id from accounts a where a.id in (select e.account from events e where {e:where}) order by 1",
+	"select a.id from accounts a where {a:where} and (a.referrer, a.org) {in|not in} (select b.referrer, b.org from accounts b where b.banned) order by 1",
+	"select i.id from items i where (i.id, i.n) in (select e.account, e.amount % 2 from events e where {e:where}) order by 1",
 	"select v.id, v.amount from {activity|totals|purchases} v where v.account in ({id}, {id}) order by 1, 2",
 	// Joins.
 	"select a.id, b.id from accounts a {join|left join} accounts b on {a:b} where {a:where} order by 1, 2",
