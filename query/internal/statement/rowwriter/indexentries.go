@@ -236,7 +236,8 @@ func AddEntries(ctx context.Context, tx *txn.Tx, t *catalog.Table, x catalog.Ind
 	list = slices.DeleteFunc(list, func(r IndexedRow) bool { return !onlyKeys[r.Key] })
 	var keys, unique []string
 	for _, e := range list {
-		if keys = append(keys, e.Key); e.Unique {
+		keys = append(keys, e.Key)
+		if e.Unique {
 			unique = append(unique, e.Key)
 		}
 	}
