@@ -109,6 +109,8 @@ func (e *evaluator) rows(r plan.Rel) ([][]value.Value, error) {
 		return e.limit(r)
 	case *plan.LockRows: // it has no transaction, and so finds all rows free
 		return e.rows(r.Input)
+	case *plan.WithParams:
+		return e.withParams(r)
 	case *plan.Set:
 		return e.setOperation(r)
 	case *plan.Recursive:
@@ -121,6 +123,22 @@ func (e *evaluator) rows(r plan.Rel) ([][]value.Value, error) {
 		return e.working[r.Table], nil
 	}
 	return nil, sqlstate.New(sqlstate.InternalError, "no way to answer %T", r)
+}
+
+// withParams returns the rows of the input, with further parameters.
+func (e *evaluator) withParams(r *plan.WithParams) ([][]value.Value, error) {
+	own := e.in.Params
+	defer func() { e.in.Params = own }()
+	all := slices.Clone(own)
+	for _, x := range r.Values {
+		v, err := e.eval(x)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, v)
+	}
+	e.in.Params = all
+	return e.rows(r.Input)
 }
 
 // scan returns all rows of the table, with only the columns that r uses.

@@ -123,3 +123,4 @@ set app.grp = '2';
 with t as (select set_config('app.grp', '1', true) g) select id, (select g from t) from t, item where grp = current_setting('app.grp')::int order by 1;
 with t as (select set_config('app.grp', '0', true)), n as (select id from item where grp = current_setting('app.grp')::int)
   select a.id from t, n a join n b using (id) order by 1;
+with n as materialized (select 1 / (id - id) v from item) select case when id < 0 then (select max(v) from n) end from item;

@@ -10,7 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
 
-// FOR UPDATE of a view locks the rows of its table, or is refused.
+// FOR UPDATE of a view locks the rows of its tables.
 func TestLocksThroughViews(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		e := sqltest.Boot(t, 1, 0).Engines[0]
@@ -18,10 +18,11 @@ func TestLocksThroughViews(t *testing.T) {
 		play(t, a, []step{
 			{"create table t (id int primary key, n int)", nil}, {"insert into t values (1, 1), (2, 2)", nil},
 			{"create view v as select n * 10 as tens from t where n > 1", nil}, {"create view pairs as select a.id from t a, t b", nil},
-			{"select * from pairs for update", []string{"!0A000"}},
 			{"begin", nil}, {"select * from v for update", []string{"20"}},
 		})
 		play(t, b, []step{{"begin", nil}, {"select id from t for update skip locked", []string{"1"}}, {"rollback", nil}})
+		play(t, a, []step{{"select count(*) from (select * from pairs where id = 2 for update) p", []string{"2"}}})
+		play(t, b, []step{{"select count(*) from (select id from t for update skip locked) p", []string{"0"}}})
 		play(t, a, []step{{"rollback", nil}})
 	})
 }
