@@ -58,18 +58,37 @@ func TestArrayCastByCreatedCastIsRefused(t *testing.T) {
 	})
 }
 
-// Older nodes could not bind the view.
-func TestStoredRowSubqueriesWaitForTheirFormat(t *testing.T) {
+// Older nodes could not bind these views.
+func TestStoredQueryFormsWaitForTheirFormat(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWith(t, 2, 2, func(o *cluster.Options) { o.Format = meta.FormatRowSubqueries - 1 })
+		w := bootWith(t, 2, 2, func(o *cluster.Options) { o.Format = meta.FormatQueryForms - 1 })
 		s := w.Sessions(t)[0]
-		const greatest = "select a from t where (a, b) >= all (select a, b from t)"
-		play(t, s, []step{
-			{"create table t (a int, b int)", nil}, {"insert into t values (1, 2), (2, 1)", nil}, {greatest, []string{"2"}},
-			{"create view others as select a from t where (a, b) not in (select b, a from t)", nil}, {"create view v as " + greatest, []string{"!0A000"}},
-		})
-		w.RaiseFormat(t, meta.FormatRowSubqueries)
-		play(t, s, []step{{"create view v as " + greatest, nil}})
+		run(t, s, "create table t (a int, b int)")
+		for _, earlier := range []string{
+			"select a from t where (a, b) not in (select b, a from t)",
+			"with n as (select a from t) select x.a from n x, n y",
+			"with n as (select random()) select * from n",
+			"select distinct a, rank() over (order by sum(b)) from t group by rollup (a) order by rank() over (order by sum(b))",
+			"select distinct on (a) a, rank() over (order by b) from t order by a, rank() over (order by b)",
+			"select 'a'::bytea || 'b'",
+		} {
+			play(t, s, []step{{"create view v as " + earlier, nil}, {"drop view v", nil}})
+		}
+		later := []string{
+			"select a from t where (a, b) >= all (select a, b from t)",
+			"with n as (select random() r) select x.r from n x, n y",
+			"select distinct row_number() over () from t order by row_number() over ()",
+			"select distinct count(*) filter (where a > 1) from t group by b order by count(*) filter (where a > 1)",
+			"select distinct on (rank() over (order by a)) a from t order by rank() over (order by a), a",
+			"select a::text || 'b'::bytea from t",
+		}
+		for _, sql := range later {
+			play(t, s, []step{{sql, nil}, {"create view v as " + sql, []string{"!0A000"}}})
+		}
+		w.RaiseFormat(t, meta.FormatQueryForms)
+		for _, sql := range later {
+			play(t, s, []step{{"create view v as " + sql, nil}, {"drop view v", nil}})
+		}
 	})
 }
 

@@ -73,5 +73,5 @@ const (
 	FormatArrayCasts       = 7 // a definition casts an array by more than a plain cast of each element, as to oid[]
 	FormatLockingViews     = 7 // the query of a view has FOR UPDATE or FOR SHARE; older nodes would take no locks
 	FormatOrderedSequences = 7 // the leaseholder of a sequence hands out its numbers; before, each call is a transaction
-	FormatRowSubqueries    = 7 // a definition has a row with ALL, or with ANY other than =, or a volatile value in SET (a, b) = (SELECT ...) or OVERLAPS
+	FormatQueryForms       = 7 // a definition has SQL that older nodes cannot bind, such as a row with ALL, or a volatile WITH query that is read twice
 )

@@ -72,8 +72,8 @@ func (c *formatChecker) statement(s *boundStatement, sql string) {
 	for _, r := range s.plans {
 		c.rel(r, sql)
 	}
-	if s.binder.laterRowForm != "" {
-		c.note(meta.FormatRowSubqueries, s.binder.laterRowForm)
+	if s.binder.laterForm != "" {
+		c.note(meta.FormatQueryForms, s.binder.laterForm)
 	}
 	parse.Walk(s.tree.ProtoReflect(), func(n any) bool {
 		if f, ok := n.(*pgquery.FuncCall); ok && s.binder.calls[f].candidate == nil && storedsql.PinOf(f) == 0 {

@@ -14,8 +14,8 @@
 // written. The scope collects them, the expression gets a reference to a new column, and bindSelect adds the operators later.
 //
 // The result has no implicit parts: each cast is an expression, each call names one overload, and views are
-// expanded. So is a CTE, unless its references share its rows. Many constructs become simpler ones, so the optimizer and the executor need not know them. For example,
-// BETWEEN becomes two comparisons, and DISTINCT ON a window function.
+// expanded. So is a CTE, unless its references share its rows. Many constructs become simpler ones, so the optimizer and the
+// executor need not know them. For example, BETWEEN becomes two comparisons, and DISTINCT ON a window function.
 //
 // # How DDL is bound
 //

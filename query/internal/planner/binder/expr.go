@@ -223,15 +223,6 @@ func (b *binder) param(p *pgquery.ParamRef) (*plan.Expr, error) {
 	}
 	b.params[n-1] = b.currentType(b.params[n-1])
 	t := b.params[n-1]
-	if t.Kind == value.Null && !b.untypedParams[p] {
-		if b.untypedParams == nil {
-			b.untypedParams = map[*pgquery.ParamRef]bool{}
-		}
-		b.untypedParams[p] = true
-	}
-	if b.untypedParams[p] {
-		t = value.Type{}
-	}
 	e := &plan.Expr{Op: plan.Param, Type: t, N: n, At: b.positionOf(p.Location)}
 	if isRegParameter(t) {
 		return b.castRegType(e, value.Type{Kind: value.Int8, OID: t.OID}, e.At)

@@ -20,6 +20,7 @@ import (
 type groups struct {
 	binder  *binder
 	targets []target     // the select list, and the keys that shareCalls has added
+	repeats int          // how often shareCalls has found an earlier item
 	grouped bool         // the query has GROUP BY, HAVING or an aggregate
 	groupBy []*plan.Expr // without repetitions, except of different result columns
 	// results has the expression in the select list for each of groupBy, nil if there is none.

@@ -411,6 +411,9 @@ func (b *binder) concatenate(left, right *plan.Expr, at int) (*plan.Expr, error)
 		return nil, errNoOperator("||", left, right, at)
 	}
 	for i, a := range args {
+		if a.Kind() == value.Bytea {
+			b.laterForm = "|| of a string and bytea"
+		}
 		if args[i] = b.unknownAsText(b.objectName(a)); args[i].Kind() != value.Text {
 			args[i] = plan.Convert(a, value.Type{Kind: value.Text})
 		}

@@ -109,12 +109,9 @@ type binder struct {
 	facts        []system.Fact
 	ownParams    int
 	systemTables []*system.Relation
-	// untypedParams are the references to parameters that had no type when they were first bound. A CTE is bound
-	// at each reference, and must get the same types each time.
-	untypedParams map[*pgquery.ParamRef]bool
-	lastID        plan.ID
-	depth         int
-	nodes         int
+	lastID       plan.ID
+	depth        int
+	nodes        int
 	// deepest is the most that depth has been, also within the CTEs that were read. placedNodes counts the plans of CTEs where they are placed.
 	deepest, placedNodes int
 	// shared are the rows that the references to the CTEs of a change share.
@@ -165,8 +162,8 @@ type binder struct {
 	comparesParams bool
 	// callsStored is true if a definition calls a function in a way that needs meta.FormatStoredSQL.
 	callsStored bool
-	// laterRowForm names a part of the statement that needs meta.FormatRowSubqueries in a definition. It is empty if there is none.
-	laterRowForm string
+	// laterForm names a part of the statement that needs meta.FormatQueryForms in a definition. It is empty if there is none.
+	laterForm string
 	// through are the views through which the statement changes its table.
 	through viewChain
 	// family is that of the table which the statement changes; may be nil.

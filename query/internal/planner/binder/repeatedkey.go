@@ -26,6 +26,7 @@ func (g *groups) shareCalls(key *pgquery.Node, bound *plan.Expr, last plan.ID) *
 		g.targets = append(slices.Clip(g.targets), target{expr: bound, node: key})
 		return bound
 	}
+	g.repeats++
 	g.aggs = slices.DeleteFunc(g.aggs, isOwnAggregate)
 	for _, w := range g.windows.all {
 		w.funcs = slices.DeleteFunc(w.funcs, isOwnFunction)

@@ -33,7 +33,7 @@ func (b *binder) overlaps(args []*plan.Expr, at int) (*plan.Expr, error) {
 		return b.periodsOverlap(args, at)
 	}
 	if plan.IsVolatile(args[0]) || plan.IsVolatile(args[2]) {
-		b.laterRowForm = "OVERLAPS with a volatile start and a length"
+		b.laterForm = "OVERLAPS with a volatile start and a length"
 	}
 	return b.computeEachOnce(args, func(args []*plan.Expr) (*plan.Expr, error) { return b.periodsOverlap(args, at) })
 }

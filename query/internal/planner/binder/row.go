@@ -312,7 +312,7 @@ func (o *operation) rowAnyOfQuery(l *pgquery.SubLink, name string, rel plan.Rel,
 		return nil, err
 	}
 	if all || name != "=" || !listsFields(l.Testexpr) {
-		b.laterRowForm = "this comparison of a row with a subquery"
+		b.laterForm = "this comparison of a row with a subquery"
 	}
 	converted := &plan.Project{Input: rel}
 	e := &plan.Expr{Op: quantifier(all), Type: plan.Boolean, Test: tests[name], Sub: converted, At: o.at}

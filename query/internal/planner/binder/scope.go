@@ -111,7 +111,7 @@ type cte struct {
 	rel          plan.Rel
 	out          []namedColumn
 	nodes, depth int
-	// shared has the rows if the references share them. If it is nil, isPlaced says that a reference has taken rel.
+	// shared has the rows if the references share them. isPlaced says that there has been a reference.
 	shared   *plan.With
 	isPlaced bool
 	// recursive is the name of a query that refers to itself, and at its location. working is set for that reference.

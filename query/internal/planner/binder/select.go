@@ -153,7 +153,12 @@ func (b *binder) bindResultAndOrder(c *selectClauses, s *pgquery.SelectStmt) err
 	if err != nil {
 		return err
 	}
+	inOrder := c.groups.repeats
 	on, err := b.distinctOn(c.scope, s.DistinctClause, c.out, c.exprs, keys)
+	repeatsKey := (on == nil && inOrder > 0) || (len(keys) > 0 && c.groups.repeats > inOrder)
+	if repeatsKey && len(s.DistinctClause) > 0 && c.groups.sets == nil {
+		b.laterForm = "DISTINCT with a key that repeats a window function or an aggregate with clauses"
+	}
 	c.keys, c.distinctOn = append(keys, on...), len(on)
 	b.noteRepetitions(c, len(s.DistinctClause) > 0)
 	return err

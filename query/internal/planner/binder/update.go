@@ -123,7 +123,7 @@ func (b *binder) assignedColumns(s *scope, m *pgquery.MultiAssignRef, records []
 		return []assignedValue{{column: b.scalarSubquery(rel, columns[0], at)}}, records, nil
 	}
 	if plan.Volatile(rel) {
-		b.laterRowForm = "SET of several columns to a query that calls volatile functions"
+		b.laterForm = "SET of several columns to a query that calls volatile functions"
 	}
 	// No client sees this record, so its fields need no output form.
 	row := &plan.Expr{Op: plan.Call, Type: value.AnonymousRecord(fields), Func: function.Scalars(function.RecordOf)[1], Args: columns, At: at}
