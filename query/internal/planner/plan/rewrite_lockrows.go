@@ -61,7 +61,12 @@ func (o *optimizer) passDemand(r Rel, wanted lockDemand) Rel {
 		if wanted.all {
 			o.drained.Add(r.From)
 		}
-	case *Sort, *Aggregate:
+	case *Sort:
+		if j := sortBeforeLocks(r); j != nil && !wanted.all {
+			return o.passDemand(j, wanted)
+		}
+		below.all = true
+	case *Aggregate:
 		below.all = true
 	case *Join:
 		c := *r
@@ -74,6 +79,20 @@ func (o *optimizer) passDemand(r Rel, wanted lockDemand) Rel {
 		return &c
 	}
 	return rebuild(r, func(in Rel) Rel { return o.passDemand(in, below) }, o.passDemandToSubqueries)
+}
+
+// sortBeforeLocks returns the sorted input of a sort as a lateral join of sorted rows, which can end before it has locked the matches of
+// all. It is nil unless the right side of such a join locks rows, and the keys need only its left side.
+func sortBeforeLocks(r *Sort) Rel {
+	j, ok := r.Input.(*Join)
+	if !ok || !j.Lateral || !locksRows(j.Right) {
+		return nil
+	}
+	left := OutputSet(j.Left)
+	if slices.ContainsFunc(r.Keys, func(k Key) bool { return k.Expr.Op != Column || !left.Has(k.Expr.ID) }) {
+		return nil
+	}
+	return withInput(j, &Sort{j.Left, r.Keys})
 }
 
 // demandOfInput returns what a limit takes from its input, if its consumer takes wanted.

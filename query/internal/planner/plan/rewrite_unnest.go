@@ -139,6 +139,10 @@ func (o *optimizer) filterUnnested(in Rel, conds []*Expr) Rel {
 	return r
 }
 
+// needsOuterRow reports whether a subquery must run only when a row asks for it. The side of a join runs in any case, and could be the
+// first to read shared rows that have an effect.
+func needsOuterRow(e *Expr) bool { return IsVolatile(e) || CallsOf(e)&ChangesSession != 0 }
+
 // subqueryToSemiJoin replaces a condition that is a subquery, such as EXISTS or IN, by a semi join or an anti join.
 // It reports false if that is not possible.
 func (o *optimizer) subqueryToSemiJoin(in Rel, c *Expr) (Rel, bool) {
@@ -146,7 +150,7 @@ func (o *optimizer) subqueryToSemiJoin(in Rel, c *Expr) (Rel, bool) {
 	if c.Op == Not && c.Args[0].Op == Exists {
 		kind, c = Anti, c.Args[0]
 	}
-	if c.Sub == nil || c.Op == Scalar || (IsVolatile(c) && !slices.Contains(o.joinable, c.Sub)) {
+	if c.Sub == nil || c.Op == Scalar || (needsOuterRow(c) && !slices.Contains(o.joinable, c.Sub)) {
 		return nil, false
 	}
 	// Columns of queries further out count as outer columns as well.
@@ -241,7 +245,7 @@ func (o *optimizer) joinSubqueries(in *Rel, e *Expr) *Expr {
 		return e
 	}
 	return mapGuardedSubqueries(e, nil, map[ID]*Expr{}, func(e *Expr, g guard) *Expr {
-		if IsVolatile(e) {
+		if needsOuterRow(e) {
 			return e
 		}
 		switch e.Op {
@@ -407,7 +411,7 @@ func (p *decorrelator) joinedValue(right Rel, id ID, t value.Type) (*Expr, bool)
 // unnestLateral turns a lateral join into an ordinary join, or else inlines its right side. It returns r if neither is
 // possible.
 func (o *optimizer) unnestLateral(r *Join) Rel {
-	if r.Sequenced || Volatile(r.Right) {
+	if r.Sequenced || Volatile(r.Right) || CallsBelow(r.Right)&ChangesSession != 0 {
 		return r
 	}
 	p := &decorrelator{optimizer: o, outer: OutputSet(r.Left), domain: r.Left}
