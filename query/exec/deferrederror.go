@@ -31,7 +31,7 @@ func keepsError(err error, x *plan.Expr, isGiven bool) bool {
 
 // dropGiven removes the parameters that an outer Gather has computed.
 func (in *Input) dropGiven() {
-	n := len(in.Params) - in.given
+	n := len(in.Params) - int(in.given)
 	in.Params, in.given = in.Params[:n:n], 0
 	in.failures = slices.Clip(in.failures[:min(n, len(in.failures))])
 }
@@ -52,7 +52,7 @@ func (in *Input) computeParams(r *run, list []expr, exprs []*plan.Expr, areGiven
 		}
 	}
 	if areGiven {
-		in.given = len(list)
+		in.given = int32(len(list))
 	}
 	return nil
 }

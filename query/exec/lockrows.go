@@ -143,7 +143,7 @@ func (o *lockOp) read(r *run, size int64) cursor {
 		return o.in(r)
 	}
 	in := *r.input
-	in.Params, in.given = append(slices.Clip(in.Params[:len(in.Params)-in.given]), value.NewInt(value.Int8, size)), 0
+	in.Params, in.given = append(slices.Clip(in.Params[:len(in.Params)-int(in.given)]), value.NewInt(value.Int8, size)), 0
 	return r.beginNested(o.program, &in)
 }
 

@@ -57,6 +57,10 @@ type Input struct {
 	Format uint64
 	// Local says that Remote usually answers in this process, and passes on the context of the calls.
 	Local bool
+	// isRetry says that an input of a Gather above has failed; if those within tried again too, the time would double with each.
+	isRetry bool
+	// given is how many of the last Params an outer Gather has computed. It shares a word with the flags, as each run copies its Input.
+	given int32
 	// Memory is the limit of all statements together. Nil: no limit.
 	Memory *Memory
 	// MemoryBytes is the limit of this statement. 0: that of Memory.
@@ -77,9 +81,7 @@ type Input struct {
 
 	stream   *Stream        // nil unless the run is one
 	chunk    *workingRows   // the rows of a plan.Chunk
-	given    int            // how many of the last Params an outer Gather has computed
 	failures []error        // by parameter: the error that a row raises if it uses the value; often shorter than Params
-	isRetry  bool           // an input of a Gather above has failed; if those within tried again too, the time would double with each
 	budget   *budget        // nil: no limit
 	received [][]byte       // encoded rows that were sent with the fragment
 	local    *localExchange // has these rows instead, if the fragment runs in the Gather's process; may be nil
