@@ -87,6 +87,7 @@ func TestLocksTakeOnlyTheirRows(t *testing.T) {
 		{"select (select id from job where id = g for update) from generate_series(3, 8) g limit 2", "3 4"},
 		{"select * from generate_series(0, 1) g, lateral (select id from job where queue = g order by id limit 1 for update skip locked) s", "1 4"},
 		{"select * from (select id from job) a join (select id - 1 id from job) b using (id) where id = 4 for update of b", "5"},
+		{"select * from generate_series(0, 1) g, lateral (select id from job where queue = g order by id limit 1 for update skip locked) s order by g desc limit 1", "1"},
 		{"select * from pair where id = 6 for update", "6 7"},
 		{"select * from claim limit 1", "1"},
 		{"select a.id from job a join job b on b.id = a.id - 1 where a.id = 3 for update of a", "3"},

@@ -71,6 +71,7 @@ func TestStoredQueryFormsWaitForTheirFormat(t *testing.T) {
 			"select distinct a, rank() over (order by sum(b)) from t group by rollup (a) order by rank() over (order by sum(b))",
 			"select distinct on (a) a, rank() over (order by b) from t order by a, rank() over (order by b)",
 			"select 'a'::bytea || 'b'",
+			"select * from (select a, b from t) s group by rollup (a, b)",
 		} {
 			play(t, s, []step{{"create view v as " + earlier, nil}, {"drop view v", nil}})
 		}

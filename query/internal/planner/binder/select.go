@@ -131,6 +131,9 @@ func (b *binder) bindGroupByAndHaving(c *selectClauses, s *pgquery.SelectStmt) (
 	g := c.groups
 	c.scope.series = c.series
 	err = b.groupBy(c.scope, g, s, c.targets)
+	if g.sets != nil && slices.ContainsFunc(s.TargetList, func(t *pgquery.Node) bool { return isStar(t.GetResTarget().GetVal()) }) {
+		b.laterForm = "* with GROUPING SETS, CUBE or ROLLUP"
+	}
 	if c.scope.series = nil; err != nil || s.HavingClause == nil {
 		return err
 	}

@@ -222,6 +222,9 @@ func operatorCanFail(r Rel) bool {
 	return false
 }
 
+// RowsCanFail reports whether it can fail to read a plan to its end.
+func RowsCanFail(r Rel) bool { return riskBelow(r) > neverFails }
+
 // riskBelow returns the risk of an operator with its inputs.
 func riskBelow(r Rel) risk {
 	highest := ownRisk(r)

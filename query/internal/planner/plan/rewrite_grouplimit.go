@@ -22,7 +22,7 @@ func (p *decorrelator) firstRowsOfGroups(r *Limit) (Rel, bool) {
 	if sort == nil || len(p.conds) > 0 || slices.ContainsFunc(sort.Keys, func(k Key) bool { return k.Expr.Op != Column || p.outer.Has(k.Expr.ID) }) {
 		return nil, false
 	}
-	if s := scanBelow(sort.Input); s == nil || Volatile(sort) || p.optimizer.estimator.input.Tables[s.Table.ID] == nil {
+	if Volatile(sort) || !p.mayRank(sort.Input) {
 		return nil, false
 	}
 	defer func(ignores bool) { p.ignoreDuplicates = ignores }(p.ignoreDuplicates)
@@ -47,6 +47,17 @@ func (p *decorrelator) firstRowsOfGroups(r *Limit) (Rel, bool) {
 	}
 	w.Input = &Sort{groups.Input, append(keys, sort.Keys...)}
 	return &Filter{w, &Expr{Op: Compare, Type: Boolean, Test: LessEqual, Args: []*Expr{number, r.Count}}}, true
+}
+
+// mayRank reports whether r reads a table with statistics, or filters shared rows, which have no index to search instead.
+func (p *decorrelator) mayRank(r Rel) bool {
+	if f, ok := r.(*Filter); ok && !ContainsSubquery(f.Cond) {
+		if s, ok := f.Input.(*Shared); ok {
+			return !s.hasEffect
+		}
+	}
+	s := scanBelow(r)
+	return s != nil && p.optimizer.estimator.input.Tables[s.Table.ID] != nil
 }
 
 // scanBelow returns the scan below a chain of groupings, windows, filters and projections without subqueries, nil if there is none.

@@ -47,7 +47,7 @@ func isUniqueOn(r Rel, given ColumnSet, nulls bool) bool {
 	case *With:
 		return isUniqueOn(r.Input, given, nulls)
 	case *Shared:
-		return r.atMostOne
+		return r.atMostOne || (r.key != nil && !slices.ContainsFunc(r.key, func(i int) bool { return !given.Has(r.Columns[i]) }))
 	}
 	return false
 }

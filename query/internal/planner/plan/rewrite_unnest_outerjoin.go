@@ -6,9 +6,8 @@ import "slices"
 // the right side alone have been pushed there. The subqueries then also run for left rows without a match, so they must not be able to fail.
 func (o *optimizer) unnestLeftJoin(r *Join) Rel {
 	c, right := *r, OutputSet(r.Right)
-	canFail := func(sub Rel) bool { return riskBelow(sub) > neverFails }
 	c.On = Conjunction(MapExprs(Conjuncts(r.On), func(cond *Expr) *Expr {
-		if ExprColumns(cond).Intersects(right) || slices.ContainsFunc(subqueries(cond), canFail) {
+		if ExprColumns(cond).Intersects(right) || slices.ContainsFunc(subqueries(cond), RowsCanFail) {
 			return cond
 		}
 		return o.joinSubqueries(&c.Left, cond)
