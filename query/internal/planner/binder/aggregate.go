@@ -15,7 +15,7 @@ import (
 // returns its result column. In a subquery the call may belong to an outer query: see aggregateScope.
 func (b *binder) aggregate(s *scope, f *pgquery.FuncCall, name string) (*plan.Expr, error) {
 	at := b.positionOf(f.Location)
-	a, typ, err := b.bindAggregation(s, f, name)
+	a, args, typ, err := b.bindAggregation(s, f, name)
 	if err != nil {
 		return nil, err
 	}
@@ -46,6 +46,12 @@ func (b *binder) aggregate(s *scope, f *pgquery.FuncCall, name string) (*plan.Ex
 		}
 	}
 	a.ID = b.newID()
+	if operands := shareOperands(args, a.Order); operands.list != nil {
+		if g.operands == nil {
+			g.operands = map[plan.ID]volatileOperands{}
+		}
+		g.operands[a.ID] = operands
+	}
 	g.aggs = append(g.aggs, a)
 	return &plan.Expr{Op: plan.Column, Type: typ, ID: a.ID, At: at}, nil
 }
@@ -54,42 +60,42 @@ func errNestedAggregate(at int) error {
 	return sqlstate.New(sqlstate.GroupingError, "aggregate function calls cannot be nested").At(at)
 }
 
-// bindAggregation binds the arguments, FILTER and ORDER BY of an aggregate call, and returns the type of the
-// result.
-func (b *binder) bindAggregation(s *scope, f *pgquery.FuncCall, name string) (a plan.Aggregation, typ value.Type, err error) {
+// bindAggregation binds the arguments, FILTER and ORDER BY of an aggregate call, and returns the arguments before their
+// conversion and the type of the result.
+func (b *binder) bindAggregation(s *scope, f *pgquery.FuncCall, name string) (a plan.Aggregation, args []*plan.Expr, typ value.Type, err error) {
 	if g := s.groups; g != nil {
 		defer func(outer bool) { g.inAggregate = outer }(g.inAggregate)
 		g.inAggregate = true
 	}
-	args := make([]*plan.Expr, len(f.Args))
+	args = make([]*plan.Expr, len(f.Args))
 	for i, n := range f.Args {
 		if args[i], err = b.expr(s, n); err != nil {
-			return a, typ, err
+			return a, nil, typ, err
 		}
 	}
 	if f.AggWithinGroup {
-		return a, typ, b.unsupported(f, "WITHIN GROUP")
+		return a, nil, typ, b.unsupported(f, "WITHIN GROUP")
 	}
 	a.Distinct = f.AggDistinct
 	for i := 0; a.Distinct && i < len(args); i++ {
 		if err := checkComparableFields(args[i]); err != nil {
-			return a, typ, err
+			return a, nil, typ, err
 		}
 	}
 	if a.Func, a.Args, typ, err = b.resolveAggregate(f, name, args, b.positionOf(f.Location)); err != nil {
-		return a, typ, err
+		return a, nil, typ, err
 	}
 	if f.AggFilter != nil {
 		if a.Filter, err = b.condition(s, f.AggFilter, "FILTER"); err != nil {
-			return a, typ, err
+			return a, nil, typ, err
 		}
 	}
 	if a.Order, err = b.orderBy(s, f.AggOrder, nil, nil); err != nil {
-		return a, typ, err
+		return a, nil, typ, err
 	}
 	for _, key := range a.Order {
 		if f.AggDistinct && !containsEqual(slices.Concat(args, a.Args), key.Expr) {
-			return a, typ, sqlstate.New(sqlstate.InvalidColumnReference, "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list").At(key.Expr.At)
+			return a, nil, typ, sqlstate.New(sqlstate.InvalidColumnReference, "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list").At(key.Expr.At)
 		}
 	}
 	if a.Distinct && len(a.Order) == 0 && plan.CollectsRows(&a) { // PostgreSQL sorts to remove duplicates, and the result shows that order
@@ -97,7 +103,7 @@ func (b *binder) bindAggregation(s *scope, f *pgquery.FuncCall, name string) (a 
 			a.Order = append(a.Order, plan.Key{Expr: b.unknownAsText(e)})
 		}
 	}
-	return a, typ, nil
+	return a, args, typ, nil
 }
 
 // aggregateScope returns the scope of the query that an aggregate belongs to. It is the innermost query with a

@@ -28,6 +28,7 @@ type groups struct {
 	sets        []groupingSet  // nil unless there are several grouping sets
 	generated   plan.ColumnSet // by the set-returning functions that run before the grouping
 	aggs        []plan.Aggregation
+	operands    map[plan.ID]volatileOperands // of the aggs that have some
 	calls       []groupingCall
 	inAggregate bool // the arguments of an aggregate are being bound
 	// windows collects the window functions. place is the clause that is being bound if window functions are not
@@ -231,13 +232,13 @@ func (g *groups) newAggregate(rel plan.Rel, s *scope) (*plan.Aggregate, []plan.I
 			ids[i] = g.addColumn(projection, e).ID
 		}
 	}
-	agg := &plan.Aggregate{Input: rel, Aggs: g.aggs, One: len(g.groupBy) == 0 && g.sets == nil}
-	switch {
-	case g.sets != nil:
-		sets := g.newExpand(g.computeOperands(projection), ids)
+	if g.sets != nil || len(projection.Columns) > passed {
+		rel = projection
+	}
+	agg := &plan.Aggregate{Input: g.computeRepeatedOperands(rel), Aggs: g.aggs, One: len(g.groupBy) == 0 && g.sets == nil}
+	if g.sets != nil {
+		sets := g.newExpand(g.computeOperands(agg.Input), ids)
 		agg.Input, agg.Group = sets, slices.Clone(sets.Labels)
-	case len(projection.Columns) > passed:
-		agg.Input = projection
 	}
 	for _, id := range ids {
 		if !slices.Contains(agg.Group, id) {
