@@ -83,6 +83,8 @@ type namedColumn struct {
 	system bool
 	// isTarget is true for a column of the relation that the statement changes.
 	isTarget bool
+	// deferred is nil unless each reference computes the column.
+	deferred *deferredColumn
 }
 
 // isVisible reports whether a reference with the given table name, or with none, can name the column.
@@ -159,7 +161,7 @@ func (b *binder) resolveColumn(s *scope, source, name string, at int) (*plan.Exp
 				s.correlated = true
 			}
 			b.requireSelect(found)
-			return &plan.Expr{Op: plan.Column, Type: found.typ, ID: found.id, At: at}, nil
+			return b.referTo(found, at), nil
 		case known && source != "":
 			return nil, b.errUnknownColumn(s, source, name, at)
 		}

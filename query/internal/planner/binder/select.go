@@ -302,7 +302,7 @@ func (b *binder) expandStar(s *scope, source string, at int) (out []target, err 
 			if c.isVisible(source) {
 				b.requireSelect(&c)
 				b.names.addColumn(s, level, from, &c)
-				out = append(out, target{name: c.name, expr: &plan.Expr{Op: plan.Column, Type: c.typ, ID: c.id, At: at}})
+				out = append(out, target{name: c.name, expr: b.referTo(&c, at)})
 			}
 		}
 	}

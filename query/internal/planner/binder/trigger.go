@@ -58,9 +58,12 @@ func beforeRowTriggers(c *Change) (list []*catalog.Trigger) {
 func keepColumns(rel plan.Rel, old []namedColumn, others []*source) *plan.Project {
 	kept := &plan.Project{Input: rel}
 	projected := plan.ColumnSet(nil)
-	keep := func(columns []namedColumn) {
+	var keep func(columns []namedColumn)
+	keep = func(columns []namedColumn) {
 		for _, c := range columns {
-			if !projected.Has(c.id) {
+			if c.deferred != nil {
+				keep(c.deferred.operands)
+			} else if !projected.Has(c.id) {
 				projected.Add(c.id)
 				kept.Columns = append(kept.Columns, plan.Computed{ID: c.id, Expr: plan.ColumnRef(c.id, c.typ)})
 			}

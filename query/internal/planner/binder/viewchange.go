@@ -201,12 +201,20 @@ func (b *binder) showThroughView(l viewLevel, rel plan.Rel, row, kept []namedCol
 	if err != nil {
 		return nil, nil, err
 	}
-	p, out := keepColumns(rel, v.after(kept), nil), make([]namedColumn, len(targets))
+	var computed []plan.Computed
+	kept, out := slices.Clip(v.after(kept)), make([]namedColumn, len(targets))
 	for i, target := range targets {
 		e := b.unknownAsText(target.expr)
 		out[i] = namedColumn{id: b.newID(), typ: e.Type}
-		p.Columns = append(p.Columns, plan.Computed{ID: out[i].id, Expr: v.guard(e)})
+		if plan.IsVolatile(e) {
+			out[i].deferred = deferColumn(rel, v.guard(e))
+			kept = append(kept, out[i])
+		} else {
+			computed = append(computed, plan.Computed{ID: out[i].id, Expr: v.guard(e)})
+		}
 	}
+	p := keepColumns(rel, kept, nil)
+	p.Columns = append(p.Columns, computed...)
 	return p, namedAs(l.view, out), nil
 }
 
@@ -214,7 +222,7 @@ func (b *binder) showThroughView(l viewLevel, rel plan.Rel, row, kept []namedCol
 func namedAs(t *catalog.Table, row []namedColumn) []namedColumn {
 	out := make([]namedColumn, len(t.Columns))
 	for i, c := range t.Columns {
-		out[i] = namedColumn{name: c.Name, id: row[i].id, typ: row[i].typ, hidden: c.Hidden, from: system.PlaceOf(t, i)}
+		out[i] = namedColumn{name: c.Name, id: row[i].id, typ: row[i].typ, hidden: c.Hidden, from: system.PlaceOf(t, i), deferred: row[i].deferred}
 	}
 	if len(row) > len(out) && row[len(out)].system { // the OID of a family's row
 		out = append(out, row[len(out)])

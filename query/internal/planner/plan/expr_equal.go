@@ -24,14 +24,8 @@ func EqualUpToIDs(a, b *Expr) bool {
 // starting beyond the IDs of any statement.
 func withCanonicalIDs(e *Expr) *Expr {
 	const beyond = 1 << 30
-	o, mapping := optimizer{lastID: beyond}, columnMapping{}
-	e.Walk(func(e *Expr) bool {
-		if e.Sub != nil {
-			o.assignNewIDs(e.Sub, mapping)
-		}
-		return true
-	})
-	return mapping.expr(e)
+	c, _ := CopyExpr(e, beyond)
+	return &c
 }
 
 // equalExprs reports whether two expressions and their subqueries are equal.

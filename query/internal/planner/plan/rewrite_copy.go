@@ -8,6 +8,18 @@ func (o *optimizer) copyWithNewIDs(r Rel) (Rel, map[ID]ID) {
 	return renameColumns(r, mapping), mapping
 }
 
+// CopyExpr returns a copy of an expression whose subqueries define the column IDs after last, and the last of those.
+func CopyExpr(e *Expr, last ID) (Expr, ID) {
+	o, mapping := optimizer{lastID: last}, columnMapping{}
+	e.Walk(func(e *Expr) bool {
+		if e.Sub != nil {
+			o.assignNewIDs(e.Sub, mapping)
+		}
+		return true
+	})
+	return *mapping.expr(e), o.lastID
+}
+
 // assignNewIDs assigns new IDs to the columns that an operator tree defines.
 func (o *optimizer) assignNewIDs(r Rel, mapping map[ID]ID) {
 	add := func(id ID) {
