@@ -78,7 +78,7 @@ func (d *Tables) Run(ctx context.Context, sql string) ([][]value.Value, error) {
 		return nil, d.createTable(sql, n.GetCreateStmt(), division)
 	case n.GetIndexStmt() != nil:
 		return nil, d.createIndex(ctx, sql, n.GetIndexStmt())
-	case n.GetDropStmt() != nil:
+	case n.GetDropStmt().GetRemoveType() == pgquery.ObjectType_OBJECT_TABLE:
 		return nil, d.dropTables(n.GetDropStmt())
 	case n.GetTransactionStmt() != nil:
 		return nil, d.runTransactionStatement(n.GetTransactionStmt())
