@@ -11,7 +11,7 @@ import (
 )
 
 // The executor computes some values before it knows whether a row needs them: the parameters of a fragment, the bounds of a key, the build
-// side of a join, and a condition for all rows of a batch. An error there waits until a row uses the value.
+// side of a join, the left operands of ANY and ALL, and a condition for all rows of a batch. An error there waits until a row uses the value.
 
 // isDataError reports whether an error may wait for a row. It must not after an effect, because only the failure of the statement undoes that.
 func isDataError(err error) bool {
@@ -27,6 +27,13 @@ func isDataError(err error) bool {
 // are search values.
 func keepsError(err error, x *plan.Expr, isGiven bool) bool {
 	return (isGiven || !plan.FailsWithoutRow(x)) && isDataError(err) && plan.CallsOf(x)&plan.ChangesSession == 0
+}
+
+// keepsOperandError reports whether the error of a left operand of ANY or ALL waits for a row of the subquery. Nulls then stand in for the
+// operands: the result for them is null exactly if the subquery has a row.
+func keepsOperandError(err error, x *plan.Expr) bool {
+	hasEffect := func(operand *plan.Expr) bool { return plan.CallsOf(operand)&plan.ChangesSession != 0 }
+	return isDataError(err) && !slices.ContainsFunc(x.Args, hasEffect)
 }
 
 // dropGiven removes the parameters that an outer Gather has computed.

@@ -70,11 +70,18 @@ func (c *rowCompiler) subquery(x *plan.Expr) rowExpr {
 			return r.slots[result], nil
 		}
 		r.slots[result], r.states[state].flag = empty, false
-		err := r.assign(operand)
-		if err == nil {
-			err = enough.consume(r, rows)
+		failure := r.assign(operand)
+		if failure != nil {
+			if !keepsOperandError(failure, x) {
+				return value.Value{}, failure
+			}
+			clear(r.slots[operand[0].slot:][:len(operand)])
 		}
-		r.states[known].flag = isFixed
+		err := enough.consume(r, rows)
+		if err == nil && r.slots[result].IsNull() {
+			err = failure
+		}
+		r.states[known].flag = isFixed && err == nil
 		return r.slots[result], err
 	}
 }

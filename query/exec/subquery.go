@@ -50,10 +50,13 @@ func (c *compiler) subquery(x *plan.Expr, l *layout) (expr, error) {
 	if fixed && (q.shared == nil || len(x.Args) == 0) { // otherwise a set of the values serves all runs
 		return c.fixedValue(k, func(r *run) (value.Value, error) {
 			of, err := evalAll(depends, r, &oneRow, batch.All(1))
-			if err != nil {
-				return value.Value{}, err
+			if err == nil {
+				return ask(r, rowValues(of, 0))
 			}
-			return ask(r, rowValues(of, 0))
+			if keepsOperandError(err, x) {
+				err = q.failIfHasRow(r, err)
+			}
+			return value.NewBool(x.Op == plan.AllOf), err
 		}), nil
 	}
 	return c.correlatedSubquery(x, q, depends, ask), nil
@@ -66,22 +69,17 @@ func (c *compiler) correlatedSubquery(x *plan.Expr, q *subquery, depends []expr,
 	k, to, place, volatile := kindOf(x.Type), c.addVector(), c.addMemo(), plan.Volatile(x.Sub)
 	at1 := len(q.outerColumns) // index of the first left operand
 	among := len(x.Args) > 0 && q.isConstant() && slices.EqualFunc(depends[at1:], q.kinds, func(e expr, k value.Kind) bool { return e.kind == k })
-	return expr{kind: k, eval: func(r *run, b *batch.Batch, rows []int32) (*batch.Vector, error) {
-		of, err := evalAll(depends, r, b, rows)
-		if err != nil {
-			return nil, err
-		}
-		out, known := &r.scratch[to], &r.fixed[place]
-		out.Reset(k, b.Rows)
+	answer := func(r *run, of []*batch.Vector, rows []int32, out *batch.Vector) (err error) {
+		known := &r.fixed[place]
 		set, home := q.memo(r, place)
 		if among && !set.known && len(rows) > 0 {
 			if set.members, err = q.collectValues(r, home, rowValues(of[:at1], rows[0]), x); err != nil {
-				return nil, err
+				return err
 			}
 			set.known = true
 		}
 		if set.members != nil {
-			return out, set.members.compare(of[at1:], rows, out)
+			return set.members.compare(of[at1:], rows, out)
 		}
 		if known.results == nil {
 			known.results = map[string]value.Value{}
@@ -92,10 +90,10 @@ func (c *compiler) correlatedSubquery(x *plan.Expr, q *subquery, depends []expr,
 			v, ok := known.results[string(key)]
 			if !ok {
 				if v, err = ask(r, values); err != nil {
-					return nil, err
+					return err
 				}
 				if err := r.meter.add(r, v); err != nil {
-					return nil, err
+					return err
 				}
 				if volatile { // each row has a result of its own
 					out.Set(int(i), v)
@@ -110,8 +108,65 @@ func (c *compiler) correlatedSubquery(x *plan.Expr, q *subquery, depends []expr,
 			}
 			out.Set(int(i), v)
 		}
+		return nil
+	}
+	return expr{kind: k, eval: func(r *run, b *batch.Batch, rows []int32) (*batch.Vector, error) {
+		of, err := evalAll(depends, r, b, rows)
+		if err != nil && !keepsOperandError(err, x) {
+			return nil, err
+		}
+		out := &r.scratch[to]
+		out.Reset(k, b.Rows)
+		if err == nil {
+			return out, answer(r, of, rows, out)
+		}
+		nulls := nullVectors(depends[at1:], b.Rows)
+		for n, i := range rows {
+			one, failure := rows[n:n+1], err
+			if len(rows) > 1 { // otherwise the work would double with each level of nested operands
+				of, failure = evalAll(depends, r, b, one)
+			}
+			if failure != nil {
+				if !isDataError(failure) {
+					return nil, failure
+				}
+				outer, err := q.outerValues(r, b, one)
+				if err != nil {
+					return nil, err
+				}
+				of = append(outer, nulls...)
+			}
+			if err := answer(r, of, one, out); err != nil {
+				return nil, err
+			}
+			if failure != nil && out.Null(int(i)) {
+				return nil, failure
+			}
+		}
 		return out, nil
 	}}
+}
+
+// nullVectors returns a vector of n nulls for each expression.
+func nullVectors(list []expr, n int) []*batch.Vector {
+	vectors := make([]*batch.Vector, len(list))
+	for i, e := range list {
+		vectors[i] = new(batch.Vector)
+		vectors[i].Reset(e.kind, n)
+		for j := range n {
+			vectors[i].SetNull(j)
+		}
+	}
+	return vectors
+}
+
+// failIfHasRow returns failure if an uncorrelated subquery has a row.
+func (q *subquery) failIfHasRow(r *run, failure error) error {
+	of, err := q.outerValues(r, &oneRow, batch.All(1))
+	if err != nil {
+		return err
+	}
+	return q.run(r, rowValues(of, 0), func(*batch.Batch) error { return failure })
 }
 
 // exists reports whether the subquery has a row for an outer row.

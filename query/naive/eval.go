@@ -1,6 +1,8 @@
 package naive
 
 import (
+	"slices"
+
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -92,11 +94,14 @@ func (e *evaluator) caseExpr(x *plan.Expr) (value.Value, error) {
 // subquery evaluates EXISTS, a scalar subquery, or ANY or ALL over a subquery.
 func (e *evaluator) subquery(x *plan.Expr) (value.Value, error) {
 	left := make([]value.Value, len(x.Args))
+	var failure error // counts only if the subquery has a row, or after an effect
 	for i, a := range x.Args {
-		var err error
-		if left[i], err = e.eval(a); err != nil {
-			return null, err
+		if left[i], failure = e.eval(a); failure != nil {
+			break
 		}
+	}
+	if failure != nil && slices.ContainsFunc(x.Args, func(a *plan.Expr) bool { return plan.CallsOf(a)&plan.ChangesSession != 0 }) {
+		return null, failure
 	}
 	list, known := e.once[x]
 	if !known {
@@ -119,6 +124,9 @@ func (e *evaluator) subquery(x *plan.Expr) (value.Value, error) {
 			return null, nil
 		}
 		return list[0][0], nil
+	}
+	if failure != nil && len(list) > 0 {
+		return null, failure
 	}
 	decides, open := x.Op == plan.AnyOf, false
 	for _, r := range list {

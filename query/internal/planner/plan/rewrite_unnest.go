@@ -176,6 +176,9 @@ func (o *optimizer) subqueryToSemiJoin(in Rel, c *Expr) (Rel, bool) {
 		return newJoin(kind, in, right, p.conds), true
 	}
 	y := MapExprs(resultColumns(sub)[:len(x)], func(e *Expr) *Expr { return p.pin(Substitute(e, p.deferred)) })
+	if in, x, ok = p.guardOperands(in, right, c, x); !ok {
+		return nil, false
+	}
 	switch {
 	case c.Op == AnyOf:
 		return newJoin(Semi, in, right, append(p.conds, rowComparison(c.Test, x, y, c.At))), true
@@ -183,6 +186,33 @@ func (o *optimizer) subqueryToSemiJoin(in Rel, c *Expr) (Rel, bool) {
 		return o.allRowsToAntiJoin(in, right, c, x, y, p.conds)
 	}
 	return o.allToAntiJoin(in, right, c, x[0], y[0], p.conds)
+}
+
+// guardOperands keeps the left operands x of ANY or ALL, if they can fail, from the rows of in whose subquery has no row. It returns the
+// left side and the operands for the join with right, and reports false if the subquery must stay.
+func (p *decorrelator) guardOperands(in, right Rel, c *Expr, x []*Expr) (Rel, []*Expr, bool) {
+	switch {
+	case !slices.ContainsFunc(x, p.canFail):
+		return in, x, true
+	case len(p.conds) > 0 && (p.hasAtMostOneMatch(right) || (c.Op == AllOf && len(x) > 1)):
+		return in, MapExprs(x, p.pin), true
+	case len(p.conds) > 0, c.Op == AnyOf: // a pinned operand is no key, and the join could have to test all pairs
+		return in, x, true
+	}
+	guarded, operands := projectColumns(in, in.Outputs()), slices.Clone(x)
+	for i, operand := range x {
+		if !p.canFail(operand) {
+			continue
+		}
+		if hasLimit(right) || !p.optimizer.chargeCopyBudget(right) {
+			return nil, nil, false
+		}
+		hasRow := &Expr{Op: Exists, Type: Boolean, At: c.At}
+		hasRow.Sub, _ = p.optimizer.copyWithNewIDs(right)
+		operands[i] = ColumnRef(p.optimizer.newID(), operand.Type)
+		guarded.Columns = append(guarded.Columns, Computed{operands[i].ID, Conditional(hasRow, operand)})
+	}
+	return guarded, operands, true
 }
 
 // allToAntiJoin replaces a comparison with ALL by an anti join. A match is a row for which the comparison is false or

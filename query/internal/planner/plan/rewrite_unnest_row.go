@@ -42,9 +42,10 @@ func (o *optimizer) allRowsToAntiJoin(in, right Rel, c *Expr, x, y, conds []*Exp
 // joinQuantifiedRows is joinScalar for ANY or ALL of several columns. It returns nil if the subquery must stay.
 //
 // ANY is the greatest result of the comparisons in the order false, null, true, and false without a row. ALL is NOT ANY of the negated test.
+// The left operands become part of the aggregate's argument, so they are computed only for the matches of rows that pass the guard.
 func (o *optimizer) joinQuantifiedRows(in *Rel, e *Expr, g guard) *Expr {
 	const ranksFalse, ranksNull, ranksTrue = 0, 1, 2
-	if len(e.Args) == 1 || slices.ContainsFunc(e.Args, ContainsSubquery) || slices.ContainsFunc(e.Args, CanFail) || !isCorrelated(e.Sub) {
+	if len(e.Args) == 1 || slices.ContainsFunc(e.Args, ContainsSubquery) || !isCorrelated(e.Sub) {
 		return nil
 	}
 	test := e.Test
