@@ -67,12 +67,11 @@ func (b *binder) bindAggregation(s *scope, f *pgquery.FuncCall, name string) (a 
 		defer func(outer bool) { g.inAggregate = outer }(g.inAggregate)
 		g.inAggregate = true
 	}
-	args = make([]*plan.Expr, len(f.Args))
-	for i, n := range f.Args {
-		if args[i], err = b.expr(s, n); err != nil {
-			return a, nil, typ, err
-		}
+	whole, err := b.wholeExprs(s, f.Args)
+	if err != nil {
+		return a, nil, typ, err
 	}
+	args = asOperands(whole)
 	if f.AggWithinGroup {
 		return a, nil, typ, b.unsupported(f, "WITHIN GROUP")
 	}
@@ -82,7 +81,7 @@ func (b *binder) bindAggregation(s *scope, f *pgquery.FuncCall, name string) (a 
 			return a, nil, typ, err
 		}
 	}
-	if a.Func, a.Args, typ, err = b.resolveAggregate(f, name, args, b.positionOf(f.Location)); err != nil {
+	if a.Func, a.Args, typ, err = b.resolveAggregate(f, name, whole, b.positionOf(f.Location)); err != nil {
 		return a, nil, typ, err
 	}
 	if f.AggFilter != nil {
@@ -136,10 +135,11 @@ func (b *binder) builtInAggregate(f *pgquery.FuncCall, name string, args []*plan
 		return nil, nil, typ, sqlstate.New(sqlstate.WrongObjectType, "%s(*) must be used to call a parameterless aggregate function", name).At(at)
 	}
 	if name == "array_agg" && len(args) == 1 {
-		singleton, typ, err := b.arrayOfOne(args[0], at)
+		singleton, typ, err := b.arrayOfOne(asOperand(args[0]), at)
+		typ.Domain = b.arrayDomain(args[0].Type)
 		return function.Aggregates(name)[0], []*plan.Expr{singleton}, typ, err
 	}
-	if args, name, err = b.documentItems(name, args, at); err != nil {
+	if args, name, err = b.documentItems(name, asOperands(args), at); err != nil {
 		return nil, nil, typ, err
 	}
 	list := slices.DeleteFunc(slices.Clone(function.Aggregates(name)), func(a *function.Aggregate) bool { return len(a.Args) != len(args) })

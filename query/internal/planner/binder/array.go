@@ -54,7 +54,7 @@ func (b *resolver) arrayType(elementType value.Type, at int) (value.Type, error)
 	if elementType.Kind == value.Null {
 		elementType.Kind = value.Text
 	}
-	elementType.Domain = 0 // only a cast or an assignment makes an array of a domain
+	elementType.Domain = 0 // see arrayDomain
 	if t, ok := system.ListOf(elementType); ok {
 		return t, nil
 	}
@@ -63,7 +63,7 @@ func (b *resolver) arrayType(elementType value.Type, at int) (value.Type, error)
 
 // arrayExpr binds ARRAY[...]. Arrays in it are one more dimension.
 func (b *binder) arrayExpr(s *scope, x *pgquery.A_ArrayExpr) (*plan.Expr, error) {
-	items, err := b.arrayItems(s, x)
+	items, err := b.wholeExprs(s, x.Elements)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,11 @@ func (b *binder) arrayExpr(s *scope, x *pgquery.A_ArrayExpr) (*plan.Expr, error)
 		return nil, sqlstate.New(sqlstate.IndeterminateDatatype, "cannot determine type of empty array").
 			With("", "Explicitly cast to the desired type, for example ARRAY[]::integer[].").At(b.positionOf(x.Location))
 	}
-	return b.arrayOf(items, b.positionOf(x.Location))
+	e, err := b.arrayOf(asOperands(items), b.positionOf(x.Location))
+	if err != nil {
+		return nil, err
+	}
+	return withDomain(e, b.arrayDomain(wholeCommonType(value.Type{}, items))), nil
 }
 
 // castArrayItems binds ARRAY[...] with a cast to an array type, which is a cast of each item.
@@ -120,18 +124,6 @@ func (b *binder) arrayOf(items []*plan.Expr, at int) (*plan.Expr, error) {
 		e.Type, err = b.arrayType(elementType, at)
 	}
 	return e, err
-}
-
-// arrayItems binds the items of ARRAY[...], without converting them.
-func (b *binder) arrayItems(s *scope, x *pgquery.A_ArrayExpr) ([]*plan.Expr, error) {
-	items := make([]*plan.Expr, len(x.Elements))
-	for i, n := range x.Elements {
-		var err error
-		if items[i], err = b.expr(s, n); err != nil {
-			return nil, err
-		}
-	}
-	return items, nil
 }
 
 // arrayLiteral gives the literal of an array its type. The elements of types such as regtype are names. Dates and
@@ -342,6 +334,7 @@ func (b *binder) arraySubquery(rel plan.Rel, column namedColumn, at int) (*plan.
 	empty := &plan.Expr{Op: plan.Constant, Type: typ, Value: value.NewArray(nil)}
 	result := &plan.Expr{Op: plan.Coalesce, Type: typ, Args: []*plan.Expr{plan.ColumnRef(a.ID, typ), empty}, At: at}
 	sub := &plan.Project{Input: &plan.Aggregate{Input: rel, Aggs: []plan.Aggregation{a}, One: true}, Columns: []plan.Computed{{ID: b.newID(), Expr: result}}}
+	typ.Domain = b.arrayDomain(column.typ)
 	return &plan.Expr{Op: plan.Scalar, Type: typ, Sub: sub, At: at}, nil
 }
 

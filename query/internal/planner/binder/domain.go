@@ -26,10 +26,22 @@ func domainType(d *catalog.Type, isArray bool) value.Type {
 	return t
 }
 
-// elementDomain returns the OID of the domain of an array type's elements. It is 0 for other types, also for a domain over an array.
+// elementDomain returns the OID of the domain of an array type's elements. The type can itself be a domain over an array. It
+// returns 0 if they have none, and for other types.
 func (b *binder) elementDomain(t value.Type) uint32 {
-	if d := b.schema.DomainOf(t); d != nil && d.IsElementOf(t) {
-		return t.Domain
+	for d := b.schema.DomainOf(t); d != nil; d = b.schema.DomainOf(t) {
+		if d.IsElementOf(t) {
+			return t.Domain
+		}
+		t = d.Domain.Base
+	}
+	return 0
+}
+
+// arrayDomain returns the OID of the domain of an array that is made of items of a type, or 0. A domain over an array has no arrays.
+func (b *binder) arrayDomain(item value.Type) uint32 {
+	if d := b.schema.DomainOf(item); d != nil && d.Domain.Base.Kind != value.Array {
+		return item.Domain
 	}
 	return 0
 }

@@ -38,6 +38,15 @@ func asOperand(e *plan.Expr) *plan.Expr {
 	return retyped(e, e.Type.Base())
 }
 
+// asOperands returns a new list, with asOperand of each expression.
+func asOperands(list []*plan.Expr) []*plan.Expr {
+	operands := make([]*plan.Expr, len(list))
+	for i, e := range list {
+		operands[i] = asOperand(e)
+	}
+	return operands
+}
+
 // withDomain returns e as a value of the domain with an OID, without checking it. 0 stands for no domain.
 func withDomain(e *plan.Expr, domain uint32) *plan.Expr {
 	t := e.Type
@@ -79,6 +88,17 @@ func (b *binder) wholeExpr(s *scope, n *pgquery.Node) (*plan.Expr, error) {
 		b.bound[n] = e
 	}
 	return e, nil
+}
+
+// wholeExprs is wholeExpr for a list.
+func (b *binder) wholeExprs(s *scope, nodes []*pgquery.Node) (list []*plan.Expr, err error) {
+	list = make([]*plan.Expr, len(nodes))
+	for i, n := range nodes {
+		if list[i], err = b.wholeExpr(s, n); err != nil {
+			return nil, err
+		}
+	}
+	return list, nil
 }
 
 // exprOfNode dispatches on the syntax of an expression.

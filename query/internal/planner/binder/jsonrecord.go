@@ -206,7 +206,7 @@ func (c *functionColumns) addRecordFields(record *plan.Expr) error {
 	fields, _ := record.Type.Fields()
 	parts, err := c.binder.allFields(record)
 	for i, e := range parts {
-		c.addColumn(fields[i].Name, e)
+		c.addColumn(fields[i].Name, c.binder.withFieldDomain(e, fields[i]))
 	}
 	c.rowType = record.Type
 	return err

@@ -24,7 +24,8 @@ type template struct {
 	keepsCalls bool
 }
 
-// expandTemplate binds the expressions in sql, which commas separate.
+// expandTemplate binds the expressions in sql, which commas separate. They keep their domains: the stored result type of an operator or
+// an aggregate lacks that of its function.
 func (b *binder) expandTemplate(s *scope, sql string, t template) (list []*plan.Expr, err error) {
 	statements, err := parse.Parse(exprPrefix + sql)
 	if err != nil {
@@ -34,11 +35,11 @@ func (b *binder) expandTemplate(s *scope, sql string, t template) (list []*plan.
 	defer func(outer *template) { b.template = outer }(b.template)
 	b.template = &t
 	for _, target := range statements[0].Stmt.GetSelectStmt().TargetList {
-		e, err := b.expr(s, target.GetResTarget().Val)
+		e, err := b.wholeExpr(s, target.GetResTarget().Val)
 		if err != nil {
 			return nil, err
 		}
-		list = append(list, e)
+		list = append(list, retyped(e, plan.Collated(e.Type, plan.DefaultCollation)))
 	}
 	return list, nil
 }
@@ -69,7 +70,7 @@ func (b *binder) routineValue(s *scope, c *userCall) (*plan.Expr, error) {
 	case len(list) > 1:
 		return b.recordOf(list, c.record, c.at), nil
 	case c.record.Kind == value.Record:
-		return b.castTo(list[0], c.record, c.at)
+		return b.castTo(asOperand(list[0]), c.record, c.at)
 	}
 	e := *list[0]
 	e.At = c.at

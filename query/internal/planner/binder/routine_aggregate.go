@@ -97,7 +97,10 @@ func (b *binder) bindFold(c *userCall) (*plan.Fold, error) {
 	if !isPlain(list[0]) || !isPlain(list[1]) {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "the functions of aggregate %s are not supported for these types", f.Name).At(c.at)
 	}
-	steps := &plan.Fold{Initial: &plan.Expr{Op: plan.Constant, Type: state.Base()}, Transition: list[0], Final: list[1], Arguments: len(c.args)}
+	if f.Support.Get(routine.Final) == "" {
+		list[1] = withDomain(list[1], state.Domain)
+	}
+	steps := &plan.Fold{Initial: &plan.Expr{Op: plan.Constant, Type: state.Base()}, Transition: asOperand(list[0]), Final: list[1], Arguments: len(c.args)}
 	if user := steps.Transition.Func; user != nil && user.User != nil {
 		user.Nulls = !b.schema.Functions[user.User.Key].Strict
 	}

@@ -57,7 +57,7 @@ func (b *binder) applyCast(s *scope, f *catalog.Function, e *plan.Expr) (*plan.E
 	if err != nil {
 		return nil, err
 	}
-	return b.castTo(list[0], declaredType(f.Args[1].Type), e.At)
+	return b.castTo(asOperand(list[0]), declaredType(f.Args[1].Type), e.At)
 }
 
 // explicitCreatedCast binds a CAST by a created cast. It returns nil if there is none.

@@ -154,7 +154,7 @@ func (b *binder) expandFields(s *scope, x *pgquery.A_Indirection) (out []target,
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, target{name: f.Name, expr: e})
+		out = append(out, target{name: f.Name, expr: b.withFieldDomain(e, f)})
 	}
 	b.names.addFields(x, out)
 	return out, nil
@@ -175,17 +175,23 @@ func (b *binder) selectField(record *plan.Expr, name string) (*plan.Expr, error)
 		return nil, sqlstate.New(sqlstate.AmbiguousColumn, "column reference %q is ambiguous", name).At(record.At)
 	case i >= 0:
 		e, err := b.fieldAt(record, i, fields[i])
-		if d := b.schema.Types[fields[i].Domain]; d != nil && err == nil {
-			e = retyped(e, plan.Collated(domainType(d, isArray(e)), e.Type.Collation))
+		if err != nil {
+			return nil, err
 		}
-		if err == nil { // for the subscripts that may follow
-			b.collation = plan.MergeCollations(b.collation, plan.Implicit(e.Type.Collation))
-		}
-		return e, err
+		b.collation = plan.MergeCollations(b.collation, plan.Implicit(e.Type.Collation)) // for the subscripts that may follow
+		return b.withFieldDomain(e, fields[i]), nil
 	case record.Type.Anonymous():
 		return nil, sqlstate.New(sqlstate.UndefinedColumn, "could not identify column %q in record data type", name).At(record.At)
 	}
 	return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q not found in data type %s", name, typeText(record.Type)).At(record.At)
+}
+
+// withFieldDomain returns e, the value of a field, with the field's domain.
+func (b *binder) withFieldDomain(e *plan.Expr, f value.Field) *plan.Expr {
+	if d := b.schema.Types[f.Domain]; d != nil {
+		return retyped(e, plan.Collated(domainType(d, isArray(e)), e.Type.Collation))
+	}
+	return e
 }
 
 // fieldAt returns field i of a record, which its type describes as f.
@@ -226,18 +232,23 @@ func (b *binder) bindIndirection(s *scope, x *pgquery.A_Indirection) (e *plan.Ex
 	if e, err = b.columnOfWholeRow(s, x); e != nil {
 		path = path[1:]
 	} else if err == nil {
-		e, err = b.expr(s, x.Arg)
+		if e, err = b.wholeExpr(s, x.Arg); err == nil {
+			e = retyped(e, plan.Collated(e.Type, plan.DefaultCollation))
+		}
 	}
 	for err == nil && len(path) > 0 {
 		n := leadingSubscripts(path)
 		switch {
 		case n > 0:
-			e, err = b.bindSubscripts(s, e, &pgquery.A_Indirection{Arg: x.Arg, Indirection: path[:n]})
+			domain := b.elementDomain(e.Type)
+			if e, err = b.bindSubscripts(s, withDomain(e, 0), &pgquery.A_Indirection{Arg: x.Arg, Indirection: path[:n]}); err == nil {
+				e = withDomain(e, domain)
+			}
 		case path[0].GetAStar() != nil:
 			err = sqlstate.New(sqlstate.FeatureNotSupported, `row expansion via "*" is not supported here`).At(e.At)
 		default:
 			b.noteField(e.Type, path[0])
-			e, err = b.selectField(e, path[0].GetString_().GetSval())
+			e, err = b.selectField(withDomain(e, 0), path[0].GetString_().GetSval())
 		}
 		path = path[max(n, 1):]
 	}

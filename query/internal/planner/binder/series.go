@@ -106,20 +106,20 @@ func (b *binder) seriesColumn(s *scope, rows *seriesCollector, f *pgquery.FuncCa
 	if slices.Contains(jsonRecordSetFunctions, name) {
 		return b.jsonRecordCall(s, rows, f, value.Type{})
 	}
-	args := make([]*plan.Expr, len(f.Args))
-	for i, n := range f.Args {
-		var err error
-		if args[i], err = b.expr(s, n); err != nil {
-			return nil, err
-		}
+	args, err := b.wholeExprs(s, f.Args)
+	if err != nil {
+		return nil, err
 	}
-	run, typ, err := b.setFunctionFor(name, args, at)
+	run, typ, err := b.setFunctionFor(name, asOperands(args), at)
 	if err != nil {
 		return nil, err
 	}
 	e := b.addSeriesColumn(rows, run)
 	if name == expandArray {
 		return b.pairText(plan.Convert(e, typ), rows.number(), at)
+	}
+	if name == "unnest" {
+		return withDomain(e, b.elementDomain(args[0].Type)), nil
 	}
 	if e.Type == typ {
 		return e, nil

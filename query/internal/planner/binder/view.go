@@ -52,7 +52,21 @@ func (b *binder) viewQuery(t *catalog.Table, opts queryOptions) (plan.Rel, []nam
 	if err == nil && len(out) < len(t.Columns) {
 		err = sqlstate.New(sqlstate.InternalError, "the query of view %q has %d columns, expected %d", t.Name, len(out), len(t.Columns))
 	}
-	return rel, out, err
+	if err != nil {
+		return nil, nil, err
+	}
+	b.restoreDomains(t, out)
+	return rel, out, nil
+}
+
+// restoreDomains gives the results of a view's query the domains with which its columns were created. The stored text can lose one: it has
+// a CASE for a NULLIF.
+func (b *binder) restoreDomains(view *catalog.Table, out []namedColumn) {
+	for i := range view.Columns {
+		if d := b.schema.Types[view.Columns[i].Domain]; d != nil {
+			out[i].typ.Domain = d.OID()
+		}
+	}
 }
 
 // enterView makes b bind parts of a view's query until leave is called. The privileges that they need are recorded as those of the

@@ -215,6 +215,7 @@ func (b *binder) showThroughView(l viewLevel, rel plan.Rel, row, kept []namedCol
 	}
 	p := keepColumns(rel, kept, nil)
 	p.Columns = append(p.Columns, computed...)
+	b.restoreDomains(l.view, out)
 	return p, namedAs(l.view, out), nil
 }
 

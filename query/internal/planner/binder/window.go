@@ -233,12 +233,9 @@ func (b *binder) bindWindowFunction(s *scope, f *pgquery.FuncCall, name string) 
 	w := &g.windows
 	w.place = windowed
 	defer func() { w.place = "" }()
-	args := make([]*plan.Expr, len(f.Args))
-	for i, n := range f.Args {
-		var err error
-		if args[i], err = b.expr(s, n); err != nil {
-			return nil, err
-		}
+	args, err := b.wholeExprs(s, f.Args)
+	if err != nil {
+		return nil, err
 	}
 	c, err := b.resolveWindowFunction(f, name, args, at)
 	if err != nil {
@@ -293,6 +290,8 @@ func (b *binder) resolveWindowFunction(f *pgquery.FuncCall, name string, args []
 		}
 		return c, err
 	}
+	whole := args
+	args = asOperands(whole)
 	for _, fn := range function.Windows(name) {
 		if len(fn.Args) != len(args) {
 			continue
@@ -319,6 +318,9 @@ func (b *binder) resolveWindowFunction(f *pgquery.FuncCall, name string, args []
 			}
 			if len(args) == 3 && c.Type.OfRecords() {
 				c.Type = mergeTypes(c.Type, c.Args[2].Type)
+			}
+			if fn.Result == value.Null && (len(args) < 3 || whole[2].Type.Domain == whole[0].Type.Domain) {
+				c.Type.Domain = whole[0].Type.Domain
 			}
 		}
 		return c, err
