@@ -47,3 +47,36 @@ delete from owner o where case when k < 4 then (select min(v::int) from item i w
 select count(*) from owner;
 create view lists with (security_barrier) as select * from owner where kind = 'list';
 select sum((select sum(i.v::int) from item i where i.k = o.k)) from lists o;
+-- The correlation guards the condition of a join within the subquery.
+create table shop (id int primary key, region text, total int);
+insert into shop values (1, 'eu', 0), (2, 'eu', 0), (3, 'us', 0), (4, null, 0);
+create table sale (id int primary key, shop int);
+insert into sale values (1, 1), (2, 1), (3, 2), (51, 3), (52, null), (6, 3);
+create table event (id int primary key, shop int, ref text);
+create index on event (shop);
+insert into event select i, i % 50, case when i % 50 between 1 and 4 then i::text else 'x' end from generate_series(1, 1500) i;
+analyze shop;
+analyze sale;
+analyze event;
+select id, (select count(*) from event e join sale s on s.id = e.ref::int where e.shop = h.id) from shop h;
+select id, (select count(*) from sale s join event e on s.id = e.ref::int where e.shop = h.id) from shop h;
+select id, (select count(*) from event e, sale s where e.shop = h.id and s.id < e.ref::int) from shop h;
+select id, (select count(s.id) from event e left join sale s on s.id = e.ref::int where e.shop = h.id) from shop h;
+select id, (select count(e.id) from sale s left join event e on s.id = e.ref::int and e.shop = h.id) from shop h;
+select id, (select max(p.region) from event e join sale s on s.id = e.ref::int join shop p on p.id = s.shop where e.shop = h.id) from shop h;
+select id, (select count(*) from shop p join sale s on p.id = s.shop join event e on s.id = e.ref::int where e.shop = h.id) from shop h;
+select id, (select count(*) from (select ref::int n from event where shop = h.id) e join sale s on s.id = e.n) from shop h;
+select id, exists (select from event e join sale s on s.id = e.ref::int where e.shop between h.id and h.id) from shop h;
+select id from shop h where region is null or not exists (select from event e join sale s on s.id = e.ref::int where e.shop between h.id and h.id);
+select id from shop h where exists (select from sale s left join event e on s.id = e.ref::int and e.shop = h.id where s.id = 3 and e.id is null);
+select id from shop h where id in (select s.shop from event e join sale s on s.id = e.ref::int where e.shop = h.id);
+select id from shop h where id not in (select s.shop from event e join sale s on s.id = e.ref::int where e.shop = h.id);
+select id from shop h where (select count(*) from event e join sale s on s.id = e.ref::int where e.shop = h.id) > 1;
+select id, l.n from shop h, lateral (select count(*) n from event e join sale s on s.id = e.ref::int where e.shop = h.id) l;
+select id, (select e.id from event e join sale s on s.shop = e.shop where e.shop = h.id order by e.ref::int desc limit 1) from shop h order by id;
+select id, (select count(*) from (select e.ref::int from event e join sale s on s.shop = e.shop where e.shop = h.id group by 1) g) from shop h;
+select id, (select count(*) from (select s.shop from event e join sale s on s.id = e.ref::int where e.shop = h.id group by 1) g) from shop h;
+select region, sum((select count(*) from event e join sale s on s.id = e.ref::int where e.shop = h.id)) from shop h group by cube (region);
+update shop h set total = (select count(*) from event e join sale s on s.id = e.ref::int where e.shop = h.id) returning id, total;
+-- A row that the correlation lets through still fails.
+select id, (select count(*) from event e join sale s on s.id = e.ref::int where e.shop = h.id + 1) from shop h;

@@ -91,6 +91,12 @@ func (e *lateralInliner) inlineJoin(in Rel, r *Join) (Rel, bool) {
 	if r.Lateral || r.Kind == Full || r.On != nil && ContainsSubquery(r.On) {
 		return nil, false
 	}
+	// A condition that can fail could be tested before the correlation: by another order of the joins, or as a key of this one.
+	// PostgreSQL runs a left join with a correlated right side for each outer row, even in EXISTS.
+	isGuarded := e.pinsConditions || (r.Kind == Left && e.isCorrelated(r.Right))
+	if isGuarded && r.On != nil && canFailByRow(r.On) {
+		return nil, false
+	}
 	var ok bool
 	if c.Left, ok = e.inline(in, r.Left); !ok || !e.isCorrelated(r.Right) {
 		return &c, ok
