@@ -428,7 +428,7 @@ func (w *windowCollector) addWindows(b *binder, rel plan.Rel) plan.Rel {
 		projection.Columns = append(projection.Columns, plan.Computed{ID: id, Expr: plan.ColumnRef(id, plan.ColumnType(rel, id))})
 	}
 	inputColumns := len(projection.Columns)
-	keys := w.sortExprs()
+	keys, defaults := w.sortExprs(), w.detachDefaults()
 	w.rewrite(func(e *plan.Expr) *plan.Expr {
 		if plan.IsCheapConstant(e) || e.Op == plan.Column && available.Has(e.ID) {
 			return e
@@ -446,6 +446,7 @@ func (w *windowCollector) addWindows(b *binder, rel plan.Rel) plan.Rel {
 	if len(projection.Columns) > inputColumns {
 		rel = projection
 	}
+	results := w.applyDefaults(b, defaults)
 	// Longer sort orders come first, so that their prefixes can reuse them.
 	sorting.Stable(w.all, func(x, y *windowSpec) int { return len(y.partitionBy) + len(y.keys) - len(x.partitionBy) - len(x.keys) })
 	var sorted []plan.Key
@@ -462,5 +463,5 @@ func (w *windowCollector) addWindows(b *binder, rel plan.Rel) plan.Rel {
 		}
 		rel = &plan.Window{Input: rel, By: d.partitionBy, Keys: d.keys, Funcs: d.funcs}
 	}
-	return rel
+	return withComputed(rel, results)
 }
