@@ -124,3 +124,26 @@ with t as (select set_config('app.grp', '1', true) g) select id, (select g from 
 with t as (select set_config('app.grp', '0', true)), n as (select id from item where grp = current_setting('app.grp')::int)
   select a.id from t, n a join n b using (id) order by 1;
 with n as materialized (select 1 / (id - id) v from item) select case when id < 0 then (select max(v) from n) end from item;
+-- Parts of a statement read no more of a query than they need.
+create table word (id int primary key, text text);
+insert into word values (1, '1'), (2, 'two');
+create table taken (n int);
+with recursive r (n) as (select 1 union all select n + 1 from r), q as (select n from r), i as (insert into taken select n from q limit 3 returning n)
+  select * from i, (select * from q limit 2) b order by 1, 2;
+with c as not materialized (select text::int n, id from word), i as (insert into taken select n from c where id = 1 returning n),
+  j as (insert into taken select n + 1 from c where id = 1 returning n) select * from i, j;
+-- Names that are no second reference.
+with taken as (select text::int n, id from word) update taken set n = (select n from taken where id = 1) where n = 3 returning n;
+with c as (select text::int n, id from word) select n, (with c as (select 5 z) select z from c) from c where id = 1;
+with c as (select text::int n, id from word) select n from c, word c2 where c.id = 1 and c2.id = 1 and exists (select from word c for share of c);
+with c as (select text::int n, id from word) select (with d as (select n from c where id = 1), c as (select * from d) select a.n from c a, c b);
+-- Shared rows keep their keys.
+with c as (select id, grp from item) select id, (select d.grp from c d where d.id = c.id + 1) from c order by 1;
+with c as (select id, grp from item) select id, (select d.id from c d where d.grp = c.grp) from c order by 1;
+with c as (select id, grp from item) select c.id, n.id from c, lateral (select id from c d where d.grp = c.grp order by id desc limit 1) n order by 1;
+-- Shared rows with an effect wait for a row that asks for them.
+create sequence unused;
+with w as (select nextval('unused') n from item) update taken set n = 0 where n = 99 and n + 1 in (select n from w) returning n;
+with w as (select nextval('unused') n) select id from item where id = 99 and exists (select from w where n = grp);
+with w as (select nextval('unused') n) select id, (select n from w where n = grp) from item where id = 99;
+select nextval('unused');
