@@ -111,7 +111,11 @@ func (b *binder) fromQuery(s *scope, r *pgquery.RangeSubselect, locks *lockingQu
 	if !r.Lateral {
 		visible = &scope{outer: s.outer, ctes: s.ctes}
 	}
-	rel, out, err := b.query(visible, q, queryOptions{locks: locks.item(r.Alias.GetAliasname())})
+	locked := locks.item(r.Alias.GetAliasname())
+	if locked != nil {
+		b.laterForm = "a locking clause for a subquery in FROM"
+	}
+	rel, out, err := b.query(visible, q, queryOptions{locks: locked})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -148,6 +152,9 @@ func (b *binder) aliasedSource(out []namedColumn, name string, a *pgquery.Alias,
 
 // join binds a JOIN. Its condition can only refer to the two sides.
 func (b *binder) join(s *scope, j *pgquery.JoinExpr, locks *lockingQuery) (plan.Rel, []*source, error) {
+	if j.Alias != nil && locks.appliesWithin(j) {
+		b.laterForm = "a locking clause for a join with an alias"
+	}
 	left, ls, err := b.from(s, j.Larg, locks)
 	if err != nil {
 		return nil, nil, err

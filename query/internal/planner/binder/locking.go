@@ -1,6 +1,7 @@
 package binder
 
 import (
+	"cmp"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -59,7 +60,7 @@ func (l *lockingQuery) item(name string) *lockingQuery {
 	l.lockable = append(l.lockable, name)
 	inner := &lockingQuery{outer: l}
 	for _, c := range l.clauses {
-		if len(c.LockedRels) == 0 || slices.ContainsFunc(c.LockedRels, func(n *pgquery.Node) bool { return n.GetRangeVar().Relname == name }) {
+		if appliesTo(c, name) {
 			inner.clauses = append(inner.clauses, &pgquery.LockingClause{Strength: c.Strength, WaitPolicy: c.WaitPolicy})
 		}
 	}
@@ -67,6 +68,23 @@ func (l *lockingQuery) item(name string) *lockingQuery {
 		return nil
 	}
 	return inner
+}
+
+// appliesWithin reports whether a clause names no item, or names a table or view of a join.
+func (l *lockingQuery) appliesWithin(j *pgquery.JoinExpr) bool {
+	return l != nil && slices.ContainsFunc([]*pgquery.Node{j.Larg, j.Rarg}, func(n *pgquery.Node) bool {
+		if inner := n.GetJoinExpr(); inner != nil {
+			return l.appliesWithin(inner)
+		}
+		r := cmp.Or(n.GetRangeVar(), n.GetRangeTableSample().GetRelation().GetRangeVar())
+		name := cmp.Or(r.GetAlias().GetAliasname(), r.GetRelname())
+		return slices.ContainsFunc(l.clauses, func(c *pgquery.LockingClause) bool { return appliesTo(c, name) })
+	})
+}
+
+// appliesTo reports whether a clause applies to the item of FROM with a name.
+func appliesTo(c *pgquery.LockingClause, name string) bool {
+	return len(c.LockedRels) == 0 || slices.ContainsFunc(c.LockedRels, func(n *pgquery.Node) bool { return n.GetRangeVar().Relname == name })
 }
 
 // add adds the lock of a table whose primary key some expressions have.

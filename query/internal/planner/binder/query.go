@@ -303,7 +303,11 @@ func (b *binder) query(outer *scope, s *pgquery.SelectStmt, opts queryOptions) (
 	if err != nil {
 		return nil, nil, err
 	}
-	return plan.Define(withScope.shared, rel), out, nil
+	rel = plan.Define(withScope.shared, rel)
+	if len(s.LockingClause) > 0 && !opts.outermost {
+		plan.OuterColumns(rel).Each(func(plan.ID) { b.laterForm = "a correlated subquery that locks rows" })
+	}
+	return rel, out, nil
 }
 
 // sortResult binds the ORDER BY of a set operation or of VALUES, which only sees the columns out of the result.

@@ -21,6 +21,9 @@ func (b *binder) fromView(t *catalog.Table, r *pgquery.RangeVar, locks *lockingQ
 	if slices.Contains(b.views, t) {
 		return nil, nil, errViewRecursion(t)
 	}
+	if locks != nil && whyReadOnly(system.SourceOf(b.schema, t), catalog.Delete) != "" {
+		b.laterForm = "a locking clause for a view that is not automatically updatable"
+	}
 	rel, out, err := b.viewQuery(t, queryOptions{locks: locks})
 	if err != nil {
 		return nil, nil, err
