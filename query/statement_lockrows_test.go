@@ -84,6 +84,9 @@ func TestLocksTakeOnlyTheirRows(t *testing.T) {
 		{"with w as (" + free + ") select * from (select * from w limit 1) a, (select * from w limit 2) b", "1 3"},
 		{"with w as (select id from job) select * from w for update", ""},
 		{"select exists (" + free + ")", "1"},
+		{"select exists (select count(*) from (select from job where id in (3, 4) for update) z)", "3 4"},
+		{"select not exists (select from (" + free + ") z group by rollup (id))", "1 3 4 5 6 7 8"},
+		{"with w as (" + free + ") select exists (select max(id) from w)", "1 3 4 5 6 7 8"},
 		{"select (select id from job where id = g for update) from generate_series(3, 8) g limit 2", "3 4"},
 		{"select * from generate_series(0, 1) g, lateral (select id from job where queue = g order by id limit 1 for update skip locked) s", "1 4"},
 		{"select * from (select id from job) a join (select id - 1 id from job) b using (id) where id = 4 for update of b", "5"},
@@ -98,6 +101,12 @@ func TestLocksTakeOnlyTheirRows(t *testing.T) {
 		{"select from job where id = 3 for update\ndelete from job where id = 3 and queue = 9", "3"},
 		{"update job set queue = 0 where id = (select id from job where id > 1 order by id limit 1 for update skip locked)", "3"},
 		{"delete from job where id in (select id from job order by id limit 2 for update skip locked)", "1 3"},
+		{"update job set queue = 0 where (id, queue) = (select id, queue from job where id > 1 order by id limit 1 for update skip locked)", "3"},
+		{"delete from job where (id, queue) = (select id, 9 from job where id = 3 for update)", "3"},
+		{"delete from job where (id, queue) in (select id, queue from job order by id limit 2 for update skip locked)", "1 3"},
+		{"select from job where exists (select from (" + free + " limit 2) z where z.id + 4 = job.id)", "1 3"},
+		{"select from job where not exists (select from (" + free + " limit 2) z where z.id + 4 = job.id)", "1 3"},
+		{"select from generate_series(3, 4) g where exists (select from job where id = g for update)", "3 4"},
 		{"do $$ declare n int; begin select id into n from job order by id for update skip locked; end $$", "1"},
 	}
 	check := func(t *testing.T, nodes int) {
@@ -144,6 +153,25 @@ func TestSkipLockedPassesManyRows(t *testing.T) {
 	})
 }
 
+// EXISTS needs no result of an aggregate, but the effects of its input. A part that locks rows whatever the outer row is runs once.
+func TestExistsKeepsLocksAndEffects(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := boot(t, 3, 4).Sessions(t)[0]
+		sqltest.RunEach(t, s, "create table t (id int primary key, a text)", "insert into t select i, i from generate_series(1, 6) i", "create sequence s")
+		const first = "(select id, nextval('s') from t order by id limit 2 for update) z where z.id = t.id)"
+		play(t, s, []step{
+			{"select exists (select from (select nextval('s') k from t) z group by rollup (k))", []string{"t"}}, {"select currval('s')", []string{"6"}},
+			{"select exists (select count(nextval('s')) from t)", []string{"t"}}, {"select currval('s')", []string{"12"}},
+			{"select id from t where exists (select from " + first + " order by id", []string{"1", "2"}}, {"select currval('s')", []string{"14"}},
+			{"select count(*) from t where not exists (select from " + first, []string{"4"}}, {"select currval('s')", []string{"16"}},
+			{"select id from t where (id, a) = (select id, a from t order by id desc limit 1 for update)", []string{"6"}},
+			{"select id from t where (a, 1) = (select a, 1 from t where id = 5 for update)", []string{"5"}},
+			{"select id from t where (id, a) = (select id, a from t where id > 6 for update)", nil},
+			{"select id from t where (id, a) = (select id, a from t for update)", []string{"!21000"}},
+		})
+	})
+}
+
 // A worker finds the rows that it has locked by their keys, with and without statistics.
 func TestLockedRowsAreLookedUp(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
@@ -151,10 +179,15 @@ func TestLockedRowsAreLookedUp(t *testing.T) {
 		defer s.Close(t.Context())
 		sqltest.RunEach(t, s, "create table job (id int primary key, state int) with (autovacuum_enabled = off)", "insert into job select generate_series(1, 300), 0")
 		const next = "(select id from job where state = 0 order by id limit 1 for update skip locked)"
+		const pair = "(select id, state from job where state = 0 order by id limit 1 for update skip locked)"
 		for range 2 {
 			for _, sql := range []string{
 				"update job set state = 1 where id = " + next,
 				"update job set state = 1 where id in " + next,
+				"update job set state = 1 where (id, state) = " + pair,
+				"update job set state = 1 where (id, state) in " + pair,
+				"update job set state = 1 where exists (select from " + next + " z where z.id = job.id)",
+				"delete from job where id in (select id from " + pair + " z where z.state = job.state)",
 				"delete from job where id = any (array" + next + ")",
 				"with next as " + next + " update job set state = 1 from next where job.id = next.id",
 				"with next as " + next + " delete from job using next where job.id = next.id",

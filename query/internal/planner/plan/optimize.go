@@ -91,7 +91,7 @@ type optimizer struct {
 	copied int
 	// subqueryJoins counts the correlated subqueries that it has tried to turn into joins.
 	subqueryJoins int
-	// joinable are the subqueries that lock rows, and may become joins because these run once too.
+	// joinable are the subqueries that lock rows whatever the outer row is. They may become joins, which lock these once.
 	joinable []Rel
 	// drained has the IDs of the shared rows of which a reader takes all.
 	drained ColumnSet

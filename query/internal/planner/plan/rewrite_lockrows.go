@@ -139,29 +139,36 @@ func (o *optimizer) passDemandToSubqueries(e *Expr) *Expr {
 // searchByLockedRows lets a statement find its rows by the result of an uncorrelated subquery that locks rows, as a worker of a queue does.
 // Otherwise that condition is volatile, and is tested for each row of the table. It applies only to the filters that run once:
 //
-//   - A value that is compared with the row, as in id = (SELECT ...) or id = ANY (ARRAY(SELECT ...)), becomes a parameter.
-//   - IN may become a semi join: see o.joinable.
+//   - A value that is compared with the row, as in id = (SELECT ...) or id = ANY (ARRAY(SELECT ...)), becomes a parameter. So does the record
+//     of (a, b) = (SELECT ...), which a Let computes.
+//   - IN and EXISTS may become a semi join, and NOT EXISTS an anti join: see o.joinable.
 func (o *optimizer) searchByLockedRows(root Rel) Rel {
 	if CallsBelow(root)&ChangesSettings != 0 { // the subquery may depend on a setting that is set before it runs
 		return root
 	}
 	var values []*Expr
 	operand := func(e *Expr) *Expr {
-		if CallsOf(e)&CallsLock == 0 || readsRow(e) || hasCall(e, isVolatileCall) || slices.ContainsFunc(subqueries(e), readsSharedRows) {
+		if !isLockedValue(e) {
 			return e
 		}
 		values, o.params = append(values, e), append(slices.Clip(o.params), e.Type)
 		return &Expr{Op: Param, Type: e.Type, N: len(o.params), At: e.At}
 	}
 	condition := func(e *Expr) *Expr {
-		isEquality := (e.Op == Compare && e.Test == Equal) || (e.Op == Call && e.Func.Name == anyEqual)
 		switch {
-		case isEquality && readsRow(e):
+		case equatesRow(e):
 			c := *e
 			c.Args = MapExprs(e.Args, operand)
 			return &c
-		case e.Op == AnyOf && locksRows(e.Sub) && !isCorrelated(e.Sub) && !slices.ContainsFunc(e.Args, IsVolatile):
-			o.joinable = append(o.joinable, e.Sub)
+		case e.Op == Let && isLockedValue(e.Args[0]):
+			with := func(v *Expr) *Expr { return Substitute(e.Args[1], map[ID]*Expr{e.ID: v}) }
+			if slices.ContainsFunc(Conjuncts(with(e.Args[0])), equatesRow) {
+				return with(operand(e.Args[0]))
+			}
+		case e.Op == Not && e.Args[0].Op == Exists:
+			o.noteJoinable(e.Args[0])
+		case e.Op == AnyOf, e.Op == Exists:
+			o.noteJoinable(e)
 		}
 		return e
 	}
@@ -186,6 +193,37 @@ func (o *optimizer) searchByLockedRows(root Rel) Rel {
 		return &WithParams{rest, values}
 	}
 	return root
+}
+
+// isLockedValue reports whether an expression locks rows, and can be computed before the rest of its statement.
+func isLockedValue(e *Expr) bool {
+	return CallsOf(e)&CallsLock != 0 && !readsRow(e) && !hasCall(e, isVolatileCall) && !slices.ContainsFunc(subqueries(e), readsSharedRows)
+}
+
+// equatesRow reports whether a condition is = or = ANY, and refers to a column.
+func equatesRow(e *Expr) bool {
+	return ((e.Op == Compare && e.Test == Equal) || (e.Op == Call && e.Func.Name == anyEqual)) && readsRow(e)
+}
+
+// noteJoinable adds the subquery of an ANY or EXISTS to o.joinable if it belongs there.
+func (o *optimizer) noteJoinable(e *Expr) {
+	if locksRows(e.Sub) && effectsAreUncorrelated(e.Sub) && !slices.ContainsFunc(e.Args, IsVolatile) {
+		o.joinable = append(o.joinable, e.Sub)
+	}
+}
+
+// effectsAreUncorrelated reports whether the locks and volatile calls of a subquery are all in parts that refer to no outer row.
+// Decorrelation leaves those parts as they are.
+func effectsAreUncorrelated(r Rel) bool {
+	if !isCorrelated(r) || (!HasEffect(r) && CallsBelow(r)&ChangesSession == 0) {
+		return true
+	}
+	switch r.(type) {
+	case *Filter, *Project, *Join:
+		return !callsVolatile(r) && OwnCalls(r)&(ChangesSession|CallsLock) == 0 &&
+			!slices.ContainsFunc(r.Inputs(), func(in Rel) bool { return !effectsAreUncorrelated(in) })
+	}
+	return false
 }
 
 func readsSharedRows(r Rel) (reads bool) {

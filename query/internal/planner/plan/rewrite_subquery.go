@@ -65,6 +65,9 @@ func (o *optimizer) existsInput(r Rel) Rel {
 	case *Window:
 		return o.existsInput(r.Input)
 	case *Aggregate:
+		if _, hasSets := r.Input.(*Expand); (r.One || hasSets) && HasEffect(r) { // as in PostgreSQL, it takes all rows of its input
+			return r
+		}
 		if r.One {
 			return &Values{Rows: [][]*Expr{{}}}
 		}
