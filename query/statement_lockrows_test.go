@@ -106,6 +106,7 @@ func TestLocksTakeOnlyTheirRows(t *testing.T) {
 		{"delete from job where (id, queue) in (select id, queue from job order by id limit 2 for update skip locked)", "1 3"},
 		{"select from job where exists (select from (" + free + " limit 2) z where z.id + 4 = job.id)", "1 3"},
 		{"select from job where not exists (select from (" + free + " limit 2) z where z.id + 4 = job.id)", "1 3"},
+		{"select from job where exists (select from (select * from job for update) z where z.queue = 1 and z.id + 4 = job.id)", "1 3 5 7"},
 		{"select from generate_series(3, 4) g where exists (select from job where id = g for update)", "3 4"},
 		{"do $$ declare n int; begin select id into n from job order by id for update skip locked; end $$", "1"},
 	}
@@ -187,6 +188,7 @@ func TestLockedRowsAreLookedUp(t *testing.T) {
 				"update job set state = 1 where (id, state) = " + pair,
 				"update job set state = 1 where (id, state) in " + pair,
 				"update job set state = 1 where exists (select from " + next + " z where z.id = job.id)",
+				"delete from job where exists (select from (select id from job where state = 0 for update skip locked) z where z.id = job.id)",
 				"delete from job where id in (select id from " + pair + " z where z.state = job.state)",
 				"delete from job where id = any (array" + next + ")",
 				"with next as " + next + " update job set state = 1 from next where job.id = next.id",

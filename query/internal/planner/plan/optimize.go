@@ -93,6 +93,8 @@ type optimizer struct {
 	subqueryJoins int
 	// joinable are the subqueries that lock rows whatever the outer row is. They may become joins, which lock these once.
 	joinable []Rel
+	// unpushed has the subqueries of EXISTS as they were before their conditions could pass below a LockRows.
+	unpushed map[Rel]*Filter
 	// drained has the IDs of the shared rows of which a reader takes all.
 	drained ColumnSet
 	// secondPass is true if subqueries have been optimized.

@@ -166,9 +166,11 @@ func (o *optimizer) searchByLockedRows(root Rel) Rel {
 				return with(operand(e.Args[0]))
 			}
 		case e.Op == Not && e.Args[0].Op == Exists:
-			o.noteJoinable(e.Args[0])
+			c := *e
+			c.Args = []*Expr{o.offerToJoin(e.Args[0])}
+			return &c
 		case e.Op == AnyOf, e.Op == Exists:
-			o.noteJoinable(e)
+			return o.offerToJoin(e)
 		}
 		return e
 	}
@@ -189,10 +191,11 @@ func (o *optimizer) searchByLockedRows(root Rel) Rel {
 		}
 		return rebuild(r, search, func(e *Expr) *Expr { return e })
 	}
-	if rest := search(root); values != nil {
-		return &WithParams{rest, values}
+	rest := search(root)
+	if values == nil {
+		return rest
 	}
-	return root
+	return &WithParams{rest, values}
 }
 
 // isLockedValue reports whether an expression locks rows, and can be computed before the rest of its statement.
@@ -205,11 +208,19 @@ func equatesRow(e *Expr) bool {
 	return ((e.Op == Compare && e.Test == Equal) || (e.Op == Call && e.Func.Name == anyEqual)) && readsRow(e)
 }
 
-// noteJoinable adds the subquery of an ANY or EXISTS to o.joinable if it belongs there.
-func (o *optimizer) noteJoinable(e *Expr) {
-	if locksRows(e.Sub) && effectsAreUncorrelated(e.Sub) && !slices.ContainsFunc(e.Args, IsVolatile) {
-		o.joinable = append(o.joinable, e.Sub)
+// offerToJoin adds the subquery of an ANY or EXISTS to o.joinable if it belongs there, and returns the expression with that subquery. As in
+// PostgreSQL, the conditions of a joined EXISTS on the outer row stay above the locks of its FROM clause.
+func (o *optimizer) offerToJoin(e *Expr) *Expr {
+	c := *e
+	if f := o.unpushed[e.Sub]; f != nil && !effectsAreUncorrelated(e.Sub) && effectsAreUncorrelated(f) && !ContainsSubquery(f.Cond) {
+		own, correlated := splitConditions(Conjuncts(f.Cond), func(refs ColumnSet) bool { return refs.isSubsetOf(OutputSet(f)) })
+		c.Sub = addFilter(o.unnestAndPush(addFilter(f.Input, own), false), correlated)
 	}
+	if !locksRows(c.Sub) || !effectsAreUncorrelated(c.Sub) || slices.ContainsFunc(e.Args, IsVolatile) {
+		return e
+	}
+	o.joinable = append(o.joinable, c.Sub)
+	return &c
 }
 
 // effectsAreUncorrelated reports whether the locks and volatile calls of a subquery are all in parts that refer to no outer row.

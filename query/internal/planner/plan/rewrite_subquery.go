@@ -9,7 +9,14 @@ func (o *optimizer) subquery(e *Expr) *Expr {
 		if list, ok := e.Sub.(*Project); ok && !o.secondPass && OwnCalls(list)&ChangesSettings != 0 {
 			e.Sub = list.Input // as in PostgreSQL, the select list does not run, but the functions in FROM do
 		}
-		e.Sub = o.unnestAndPush(o.existsInput(o.simplify(e.Sub)), false)
+		in := o.existsInput(o.simplify(e.Sub))
+		e.Sub = o.unnestAndPush(in, false)
+		if f, ok := in.(*Filter); ok && o.locksRows && !o.secondPass {
+			if o.unpushed == nil {
+				o.unpushed = map[Rel]*Filter{}
+			}
+			o.unpushed[e.Sub] = f
+		}
 		if v, ok := e.Sub.(*Values); ok {
 			return constantFor(e, value.NewBool(len(v.Rows) > 0))
 		}
