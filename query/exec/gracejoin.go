@@ -51,7 +51,11 @@ func (b *hashJoin) spillBuild(rest cursor) error {
 	if b.r.input.Disk == nil {
 		return b.r.input.budget.outOfMemoryError()
 	}
-	if !b.grace.chunked && len(b.rightKeys) > 0 && b.grace.depth < maxGraceDepth && b.table.count > 1 {
+	canPartition := !b.grace.chunked && len(b.rightKeys) > 0 && b.grace.depth < maxGraceDepth && b.table.count > 1
+	if b.fallback != nil && (!canPartition || b.leftKeyCanFail) { // it is too late once the left side is on disk
+		return errTentativeKeys
+	}
+	if canPartition {
 		return b.partitionSides(rest)
 	}
 	b.moreChunks, b.grace.nextChunks = true, rest
@@ -133,7 +137,7 @@ func (b *hashJoin) partitionSides(rest cursor) error {
 // followed by the keys.
 func (b *hashJoin) partitionJoinOp() *joinOp {
 	p := *b.joinOp
-	p.rightColumns, p.rightKeys, p.filters = nil, nil, nil
+	p.rightColumns, p.rightKeys, p.filters, p.fallback = nil, nil, nil, nil
 	for i := range p.buildLayout.ids {
 		p.rightColumns = append(p.rightColumns, i)
 	}

@@ -27,6 +27,10 @@ func (b *hashJoin) next() (*batch.Batch, error) {
 			if err == nil && !shared && !b.useKeptBuild() {
 				err = b.build()
 			}
+			if errors.Is(err, errTentativeKeys) {
+				b.dropTentativeKeys()
+				continue
+			}
 			if errors.Is(err, errNoProbeRows) {
 				b.setReserved(0)
 				b.grace.partitions, err = emptyCursor, nil
@@ -40,6 +44,10 @@ func (b *hashJoin) next() (*batch.Batch, error) {
 		}
 		if b.store.rows > 0 || b.kind != plan.Inner && b.kind != plan.Semi || b.matchedMarks != nil {
 			out, err := b.joinProbe.next()
+			if errors.Is(err, errTentativeKeys) {
+				b.dropTentativeKeys()
+				continue
+			}
 			if out != nil || err != nil {
 				return out, err
 			}

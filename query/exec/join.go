@@ -68,13 +68,13 @@ func (c *compiler) join(j *plan.Join, need needs) (operator, layout, error) {
 	at := len(c.rels) - 1
 	equal, rest := splitCondition(j)
 	below := need.with(j.On)
-	p := joinOp{kind: j.Kind, source: j, inputIndex: sharedBuildInput(j), columnKeys: hasColumnKeys(equal)}
-	for _, m := range equal {
-		at := -1
+	p := joinOp{kind: j.Kind, source: j, inputIndex: sharedBuildInput(j), columnKeys: true}
+	filters := make([]int, len(equal))
+	for i, m := range equal {
+		filters[i] = -1
 		if (j.Kind == plan.Inner || j.Kind == plan.Semi) && !m.nulls {
-			at = c.addMinMaxFilter(m.left)
+			filters[i] = c.addMinMaxFilter(m.left)
 		}
-		p.filters = append(p.filters, at)
 	}
 	left, ofLeft, err := c.rel(j.Left, below)
 	if err != nil {
@@ -85,32 +85,46 @@ func (c *compiler) join(j *plan.Join, need needs) (operator, layout, error) {
 	if err != nil {
 		return nil, ofRight, err
 	}
-	for _, m := range equal {
-		l, err := c.expr(m.left, &ofLeft)
-		if err != nil {
+	p.leftLayout, p.rightLayout = ofLeft, ofRight
+	for i, m := range equal {
+		if err := c.addKey(&p, m, filters[i]); err != nil {
 			return nil, ofLeft, err
 		}
-		r, err := c.expr(m.right, &ofRight)
-		if err != nil {
-			return nil, ofLeft, err
-		}
-		p.leftKeys, p.rightKeys, p.nulls = append(p.leftKeys, l), append(p.rightKeys, r), append(p.nulls, m.nulls)
-		p.kinds = append(p.kinds, r.kind)
 	}
 	l, err := c.compilePairs(&p, rest, need, &ofLeft, &ofRight)
 	if err == nil && len(equal) == 0 {
 		p.band, err = c.compileBand(rest, &ofLeft, &p.buildLayout)
 	}
+	if err != nil {
+		return nil, l, err
+	}
+	first, err := c.withTentativeKeys(&p, rest)
 	spare := c.addReusable()
 	return func(r *run) cursor {
 		b := reuse[hashJoin](r, spare)
-		if b.nextFunc == nil {
-			b.nextFunc, b.joinProbe = b.next, newJoinProbe(&p, r, nil)
+		if b.joinOp != first { // it is new, or has dropped its tentative keys
+			b.nextFunc, b.joinProbe = b.next, newJoinProbe(first, r, nil)
 		}
 		b.reset(r, left(r))
 		b.spiller, b.right, b.grace = spiller{reservation: reservation{r: r}, reportIndex: at}, right, graceJoin{}
 		return b.nextFunc
 	}, l, err
+}
+
+// addKey compiles a key for the layouts of both sides of p. filter is the min-max filter that it sets, or -1.
+func (c *compiler) addKey(p *joinOp, k joinKey, filter int) error {
+	l, err := c.expr(k.left, &p.leftLayout)
+	if err != nil {
+		return err
+	}
+	r, err := c.expr(k.right, &p.rightLayout)
+	if err != nil {
+		return err
+	}
+	p.leftKeys, p.rightKeys, p.nulls = append(p.leftKeys, l), append(p.rightKeys, r), append(p.nulls, k.nulls)
+	p.kinds, p.filters = append(p.kinds, r.kind), append(p.filters, filter)
+	p.columnKeys = p.columnKeys && isColumnKey(k)
+	return nil
 }
 
 // A joinOp is a join of any kind and method.
@@ -122,8 +136,11 @@ type joinOp struct {
 	kinds               []value.Kind
 	nulls               []bool
 	inputIndex          int   // which input of the fragment the right side is; -1: none
-	columnKeys          bool  // see hasColumnKeys
+	columnKeys          bool  // see isColumnKey
 	filters             []int // by key: the min-max filter that the build side sets for the left side; -1: none
+	// If some keys are tentative, fallback is the join without them, and leftKeyCanFail says that one can fail for a left row.
+	fallback       *joinOp
+	leftKeyCanFail bool
 	// condition is the remaining condition. unconditional says that there is none.
 	condition     predicate
 	unconditional bool

@@ -2,7 +2,6 @@ package exec
 
 import (
 	"bytes"
-	"slices"
 
 	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
@@ -14,10 +13,8 @@ import (
 // maxKeptInputBytes bounds the encoded rows whose build side is kept.
 const maxKeptInputBytes = 256 << 10
 
-// hasColumnKeys reports whether all keys of the build side are columns, and so do not depend on parameters.
-func hasColumnKeys(keys []joinKey) bool {
-	return !slices.ContainsFunc(keys, func(k joinKey) bool { return k.right.Op != plan.Column && integralColumn(k.right) == nil })
-}
+// isColumnKey reports whether a key of the build side is a column, and so does not depend on parameters.
+func isColumnKey(k joinKey) bool { return k.right.Op == plan.Column || integralColumn(k.right) != nil }
 
 // keepableInput returns the encoded rows that alone determine the build side. It returns nil if there are none, if they are too many,
 // or if a report must count them.

@@ -46,6 +46,7 @@ func Growth(t testing.TB, seed uint64, statements int, ask Ask, run Run, work fu
 	for i := range list {
 		list[i] = g.statement()
 	}
+	list = append(list, g.failingKeyQueries()...)
 	small, medium := slices.Collect(c.measure(list, smallRows)), slices.Collect(c.measure(list, mediumRows))
 	var suspects []string
 	var before []workload

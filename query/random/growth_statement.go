@@ -92,6 +92,18 @@ func (g *subqueryGenerator) predicate() string {
 	return outer[0] + g.oneOf(" = any", " <> all") + " (array(" + g.rows(inner[:1], "") + "))"
 }
 
+// failingKeyQueries returns queries whose subquery is correlated by an equality that can fail, behind a guard or another key.
+func (g *subqueryGenerator) failingKeyQueries() (list []string) {
+	for _, form := range []string{
+		"select o.id from o where o.v = 3 or exists (select from s where %s)",
+		"select o.id, coalesce(nullif(o.part, 1), (select max(s.id) from s where %s)) from o",
+		"select o.id, (select count(*) from s where s.part = o.part and %s) from o",
+	} {
+		list = append(list, fmt.Sprintf(form, g.oneOf("s.id + 1 = o.id", "s.id * 2 = o.id", "s.plain * 2 = o.plain + 1")))
+	}
+	return list
+}
+
 // statement returns a query or a change that returns rows.
 func (g *subqueryGenerator) statement() string {
 	condition := fmt.Sprintf(g.oneOf("%s", "%s", "%s", "not (%s)", "o.v < 80 and %s", "o.id = 8 and %s",

@@ -88,6 +88,7 @@ var (
 		"(select count(*) from guard_inner i where i.k = o.k and F(i) = o.note)::text",
 		"(select count(*) from guard_inner i where i.k = o.k and F(o) <> 'x')::text",
 		"(select count(*) from guard_inner i where i.note = F(o))::text",
+		"(select count(*) from guard_inner i where i.k = o.k and F(i) = F(o))::text",
 		"(select count(*) filter (where F(i) <> 'x') from guard_inner i where i.k = o.k)::text",
 		"(select count(*) from guard_inner i where i.k = o.k having max(F(i)) <> 'x')::text",
 		"(select count(*) from (select F(i) from guard_inner i where i.k = o.k group by 1) g)::text",

@@ -11,6 +11,7 @@ import (
 //
 //   - A column is deferred: it is computed after the join, in the place of the subquery, and pinned like a condition.
 //   - A condition is pinned: it becomes CASE WHEN <the guard and the correlation> THEN <condition> END, which only the join can test.
+//     A hash join still finds its pairs by an equality in this form (exec/tentativekeys.go).
 //   - An aggregate comes after the join if the outer rows are few (aggregateAfterJoin). Otherwise its input is restricted: it is
 //     joined with the distinct keys of a copy of the outer rows.
 //   - A part that does not depend on the outer row stays. If it fails, the executor raises the error only if there is an outer row.
