@@ -147,6 +147,9 @@ func (p *decorrelator) pin(e *Expr) *Expr {
 func (p *decorrelator) extractFailing(conds []*Expr, own ColumnSet) (staying []*Expr, ok bool) {
 	needsNoMatch := func(c *Expr) bool { return !ExprColumns(c).Intersects(own) }
 	isKey := func(c *Expr) bool { return !needsNoMatch(c) && ownSide(c, own, p.outer) >= 0 }
+	isBound := func(column, limit *Expr) bool {
+		return column.Op == Column && own.Has(column.ID) && needsNoMatch(limit) && ExprColumns(limit).Intersects(p.outer)
+	}
 	for _, c := range conds {
 		isCorrelated := ExprColumns(c).Intersects(p.outer)
 		side := -1
@@ -166,6 +169,16 @@ func (p *decorrelator) extractFailing(conds []*Expr, own ColumnSet) (staying []*
 				key.Args[1-side] = p.guard.protect(p.outerConditions(), outerSide)
 			}
 			p.conds, p.failsAlone = append(p.conds, &key), p.failsAlone || p.canFail(c.Args[side])
+		// A bound stays one, so that an index can be searched by it. Only its outer side can fail.
+		case c.Op == Compare && isBound(c.Args[0], c.Args[1]), c.Op == Compare && isBound(c.Args[1], c.Args[0]):
+			bound := *c
+			bound.Args = MapExprs(c.Args, func(side *Expr) *Expr {
+				if needsNoMatch(side) {
+					return p.guard.protect(p.outerConditions(), side)
+				}
+				return side
+			})
+			p.conds = append(p.conds, &bound)
 		case !isCorrelated && len(p.conds) == 0:
 			if len(p.guard) > 0 {
 				return nil, false
