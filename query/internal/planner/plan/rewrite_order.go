@@ -95,10 +95,11 @@ func (o *optimizer) exposeKeys(r Rel) ([]Key, Rel) {
 		}
 	case *Window: // its functions show the order of ties
 		keys, in := o.exposeKeys(r.Input)
-		if len(r.Keys) > 0 {
-			return o.withoutTies(keys, withInput(r, in))
+		w := withInput(r, in)
+		if len(r.Keys) > 0 && !hasNoTies(keys, w) { // a unique key could order them otherwise
+			return o.withRowNumber(keys, w)
 		}
-		return keys, withInput(r, in)
+		return keys, w
 	case *Filter, *Limit, *With, *LockRows:
 		keys, in := o.exposeKeys(r.Inputs()[0])
 		return keys, withInput(r, in)
@@ -153,15 +154,20 @@ func (o *optimizer) exposeJoinOrder(r *Join, lists bool) (keys []Key, _ *Join) {
 	return append(keys, right...), &c
 }
 
-// withoutTies extends the sort keys of an operator so that no two rows agree in them.
-func (o *optimizer) withoutTies(keys []Key, r Rel) ([]Key, Rel) {
+// hasNoTies reports whether no two rows of an operator agree in some sort keys.
+func hasNoTies(keys []Key, r Rel) bool {
 	var columns ColumnSet
 	for _, k := range keys {
 		if k.Expr.Op == Column {
 			columns.Add(k.Expr.ID)
 		}
 	}
-	if isUniqueOn(r, columns, true) {
+	return isUniqueOn(r, columns, true)
+}
+
+// withoutTies extends the sort keys of an operator so that no two rows agree in them.
+func (o *optimizer) withoutTies(keys []Key, r Rel) ([]Key, Rel) {
+	if hasNoTies(keys, r) {
 		return keys, r
 	}
 	unique := notNullKey(r)
