@@ -18,9 +18,10 @@ alter table rs_key rename column b2 to b;
 
 -- A subquery that does not depend on the row runs once, wherever it stands.
 create sequence rs_calls;
+create sequence rs_reset;
 create function rs_count(n int) returns int language plpgsql as $$ begin perform nextval('rs_calls'); return n; end $$;
 create function rs_taken() returns bigint language plpgsql as $$
-declare n bigint := nextval('rs_calls') - 1; begin perform setval('rs_calls', 1, false); return n; end $$;
+declare n bigint := nextval('rs_calls') - 1; begin perform setval('rs_calls', 1, false), nextval('rs_reset'); return n; end $$;
 select count(*) from rs_left where (a, b) in (select rs_count(a), b from rs_key);
 select rs_taken();
 select count(*) from rs_left where (a, b) not in (select rs_count(a), b from rs_key);

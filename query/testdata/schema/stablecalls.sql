@@ -9,7 +9,7 @@ insert into sc_posts select g % 100, g, 'b' from generate_series(1, 2000) g;
 create table sc_empty (id int primary key, x int);
 analyze sc_users;
 analyze sc_posts;
-create sequence sc_calls;
+create sequence sc_calls cache 10;
 create function sc_calls() returns bigint language sql as $$ select nextval('sc_calls') - 2 + 0 * setval('sc_calls', 1) $$;
 select setval('sc_calls', 1);
 create function sc_n(n int default 7) returns int stable language plpgsql as $$ begin perform nextval('sc_calls'); return n; end $$;
