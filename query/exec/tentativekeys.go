@@ -16,7 +16,7 @@ import (
 // errTentativeKeys makes a hash join give up its tentative keys.
 var errTentativeKeys = errors.New("exec: the join cannot use its tentative keys")
 
-// mayRunAhead reports whether nobody can tell how often some calls have run.
+// mayRunAhead reports whether some calls have no effect, so that a join may repeat them.
 func mayRunAhead(calls plan.Calls) bool {
 	return calls&(plan.ChangesSession|plan.CallsSetter|plan.CallsLock) == 0
 }

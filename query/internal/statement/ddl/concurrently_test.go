@@ -289,7 +289,7 @@ func TestConcurrentIndexYieldsToLaterWriter(t *testing.T) {
 					} {
 						sqltest.RunEach(t, second, next...)
 						run(t, first, "rollback")
-						time.Sleep(5 * time.Second)
+						time.Sleep(5 * time.Second) // of virtual time: the build goes on until the next writer stops it
 						first, second = second, first
 					}
 					sqltest.RunEach(t, first, "delete from t where id = 1", "commit")
