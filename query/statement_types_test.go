@@ -88,11 +88,9 @@ func TestStoredQueryFormsWaitForTheirFormat(t *testing.T) {
 		}
 		run(t, s, "create view simple as select a + 1 as a from t")
 		run(t, s, "create view joined as select x.a from t x, t y")
-		run(t, s, "create view above as select a from joined")
 		define := func(sql string) string { return "create function f() returns int begin atomic " + sql + "; end" }
 		for _, earlier := range []string{
 			"select a from t for update",
-			"select a from simple for update",
 			"select t.a from t, (select 1) z, joined, (t x cross join t y) j for update of t",
 			"select a from (select a from t for update) z",
 			"select a from t where a in (select a from t x where exists (select from t where b = x.b) for update)",
@@ -103,8 +101,8 @@ func TestStoredQueryFormsWaitForTheirFormat(t *testing.T) {
 			"select a from (select * from t) z for update",
 			"select t.a from t, (select * from t) z for share of z",
 			"select 1 from (t x cross join t y) j for update",
+			"select a from simple for update",
 			"select a from joined for update",
-			"select a from above for update",
 			"select (select a from t where b = x.b for update) from t x",
 			"select z.a from t x, lateral (select a from t limit x.b for update) z",
 		}

@@ -21,8 +21,8 @@ func (b *binder) fromView(t *catalog.Table, r *pgquery.RangeVar, locks *lockingQ
 	if slices.Contains(b.views, t) {
 		return nil, nil, errViewRecursion(t)
 	}
-	if locks != nil && whyReadOnly(system.SourceOf(b.schema, t), catalog.Delete) != "" {
-		b.laterForm = "a locking clause for a view that is not automatically updatable"
+	if locks != nil {
+		b.laterForm = "a locking clause for a view"
 	}
 	rel, out, err := b.viewQuery(t, queryOptions{locks: locks})
 	if err != nil {
