@@ -102,6 +102,29 @@ func commitAt(t *testing.T, tx *txn.Tx, place string) error {
 	return tx.Commit(ctx)
 }
 
+// Unlock frees the keys that a transaction has not written. Its commit no longer needs their locks, and still needs the others.
+func TestUnlockFreesUnwrittenKeys(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
+		for _, level := range []txn.Level{txn.ReadCommitted, txn.Snapshot, txn.Serializable} {
+			for _, isLost := range []bool{false, true} {
+				name := fmt.Sprint(level, isLost)
+				freed, alone, written, kept := "10/freed"+name, "90/freed"+name, "10/written"+name, "50/kept"+name
+				tx := w.holder(1, txn.TxOptions{Level: level}, freed, alone, written, kept)
+				require.NoError(t, tx.Put(written, []byte("mine")))
+				require.NoError(t, tx.Unlock(t.Context(), []string{freed, alone, written}))
+				require.Equal(t, map[string]bool{written: true, kept: true}, w.lockedKeys(2, freed, alone, written, kept), name)
+				if !isLost {
+					require.NoError(t, commitAt(t, tx, "nothing"), name)
+					continue
+				}
+				w.loseLocksAt(tx, kept)
+				requireLockLost(t, commitAt(t, tx, "nothing"), name)
+			}
+		}
+	})
+}
+
 // A transaction commits only if it has held its lock all the time, even if it has got it back, and no other transaction
 // has written anything.
 func TestLostLockAbortsCommit(t *testing.T) {
