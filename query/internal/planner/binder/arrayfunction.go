@@ -35,13 +35,52 @@ var arrayLetters = map[byte]value.Type{
 	'i': {Kind: value.Int4}, 't': {Kind: value.Text}, 'b': {Kind: value.Bool}, 'I': {Kind: value.Array, Element: value.Int4}, 'T': {Kind: value.Array, Element: value.Text},
 }
 
+// arraySignature returns the one of arraySignatures for a number of arguments, "" if there is none.
+func arraySignature(name string, args int) string {
+	for _, signature := range arraySignatures[name] {
+		if len(signature) == args+1 {
+			return signature
+		}
+	}
+	return ""
+}
+
+// withElementDomain gives the array that a call returns the domain that its arguments A and E have in common. A literal of unknown type
+// becomes a value of that domain.
+func (b *binder) withElementDomain(call *plan.Expr, signature string, args []*plan.Expr) (*plan.Expr, error) {
+	var domains []uint32
+	hasLiteral := false
+	for i, a := range args {
+		switch {
+		case signature[i] != 'A' && signature[i] != 'E':
+		case isUntyped(a):
+			hasLiteral = true
+		case isArray(a):
+			domains = append(domains, b.elementDomain(a.Type))
+		default:
+			domains = append(domains, b.arrayDomain(a.Type))
+		}
+	}
+	if domains = slices.Compact(domains); len(domains) != 1 || domains[0] == 0 {
+		return call, nil
+	}
+	call = withDomain(call, domains[0])
+	if !hasLiteral {
+		return call, nil
+	}
+	checked, err := b.checkDomain(call, b.schema.DomainOf(call.Type))
+	if err != nil {
+		return nil, err
+	}
+	return withDomain(checked, domains[0]), nil
+}
+
 // arrayFunction binds a call of one of arraySignatures. It returns nil if the name or the arguments are those of another function.
 func (b *binder) arrayFunction(name string, args []*plan.Expr, at int) (*plan.Expr, error) {
-	i := slices.IndexFunc(arraySignatures[name], func(s string) bool { return len(s) == len(args)+1 })
-	if i < 0 {
+	signature := arraySignature(name, len(args))
+	if signature == "" {
 		return nil, nil
 	}
-	signature := arraySignatures[name][i]
 	args = slices.Clone(args)
 	for i, a := range args {
 		if args[i] = b.asArray(a); signature[i] == 'A' && !isArray(args[i]) && !isUntyped(a) {

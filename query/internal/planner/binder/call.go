@@ -3,6 +3,7 @@ package binder
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -49,11 +50,15 @@ func (b *binder) builtInCall(s *scope, f *pgquery.FuncCall) (*plan.Expr, error) 
 	case (name == "now" || name == "transaction_timestamp") && len(f.Args) == 0:
 		return plan.Convert(&plan.Expr{Op: plan.Now, Type: value.Type{Kind: value.Timestamp}, At: at}, value.Type{Kind: value.TimestampTZ}), nil
 	}
-	args, err := b.arguments(s, name, f.Args)
+	args, err := b.wholeArguments(s, name, f.Args)
 	if err != nil {
 		return nil, err
 	}
-	return b.scalarCall(name, args, at)
+	e, err := b.scalarCall(name, asOperands(args), at)
+	if signature := arraySignature(name, len(args)); err == nil && strings.HasSuffix(signature, "A") {
+		return b.withElementDomain(e, signature, args)
+	}
+	return e, err
 }
 
 // scalarCall binds the call of a built-in scalar function. Polymorphic functions, and those that expand to other

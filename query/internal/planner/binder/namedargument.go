@@ -14,6 +14,15 @@ import (
 // arguments binds the arguments of a function, some of which can be named, as in make_interval(days => 3). Omitted ones
 // get their defaults.
 func (b *binder) arguments(s *scope, name string, list []*pgquery.Node) ([]*plan.Expr, error) {
+	args, err := b.wholeArguments(s, name, list)
+	for i := range args {
+		args[i] = asOperand(args[i])
+	}
+	return args, err
+}
+
+// wholeArguments is arguments with their domains and collations.
+func (b *binder) wholeArguments(s *scope, name string, list []*pgquery.Node) ([]*plan.Expr, error) {
 	args := make([]*plan.Expr, 0, len(list))
 	names := function.ParameterNames(name)
 	for _, n := range list {
@@ -30,7 +39,7 @@ func (b *binder) arguments(s *scope, name string, list []*pgquery.Node) ([]*plan
 			return nil, sqlstate.New(sqlstate.SyntaxError, "argument name %q used more than once", names[at]).At(b.positionOf(n.GetNamedArgExpr().Location))
 		}
 		var err error
-		if args[at], err = b.expr(s, arg); err != nil {
+		if args[at], err = b.wholeExpr(s, arg); err != nil {
 			return nil, err
 		}
 	}

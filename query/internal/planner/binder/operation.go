@@ -126,10 +126,14 @@ func isBuiltInComparison(f *catalog.Function) bool {
 }
 
 func (o *operation) applyBuiltIn(name string, left, right *plan.Expr) (*plan.Expr, error) {
-	if left != nil {
-		left = asOperand(left)
+	if left == nil {
+		return o.binder.binaryOperator(name, nil, asOperand(right), o.at)
 	}
-	return o.binder.binaryOperator(name, left, asOperand(right), o.at)
+	e, err := o.binder.binaryOperator(name, asOperand(left), asOperand(right), o.at)
+	if err == nil && name == "||" && isArray(e) {
+		return o.binder.withElementDomain(e, "AA", []*plan.Expr{left, right})
+	}
+	return e, err
 }
 
 // resolve is apply without created casts.

@@ -51,7 +51,8 @@ func (b *binder) recursiveQuery(c *cte) (plan.Rel, []namedColumn, error) {
 	p := &plan.Project{Input: first}
 	for i := range out {
 		e := b.unknownAsText(plan.ColumnRef(out[i].id, out[i].typ))
-		out[i] = namedColumn{name: out[i].name, id: b.newID(), typ: plan.Collated(e.Type.Base(), e.Type.Collation)} // the second term need not have the domain
+		out[i] = namedColumn{name: out[i].name, id: b.newID(), typ: plan.Collated(e.Type.Base(), e.Type.Collation)}
+		out[i].typ.Domain = e.Type.Domain
 		r.Columns, p.Columns = append(r.Columns, out[i].id), append(p.Columns, plan.Computed{ID: b.newID(), Expr: e})
 	}
 	if r.First = p; hasTraversal(c.definition) {
@@ -90,6 +91,9 @@ func (b *binder) recursiveTerm(c *cte, next plan.Rel, out, columns []namedColumn
 	}
 	p := &plan.Project{Input: next}
 	for i := range out {
+		if columns[i].typ.Domain != out[i].typ.Domain { // PostgreSQL refuses this, but stored views can have it
+			out[i].typ.Domain = 0
+		}
 		pair := []*plan.Expr{plan.ColumnRef(out[i].id, out[i].typ.Base()), plan.ColumnRef(columns[i].id, columns[i].typ.Base())}
 		kind, err := commonKind(pair, "UNION")
 		if err != nil {
