@@ -28,7 +28,7 @@ type destination interface {
 type outlet struct {
 	streams bool                          // those of a long result go to the session's file, if the caller reads that
 	changed *rowwriter.ChangedRows        // those of a large change go to its file
-	cursor  *cursor.Cursor                // it gets all rows, or the keys of those that the query locks
+	cursor  *cursor.Cursor                // it gets all rows, unless the query locks them
 	each    func(row []value.Value) error // it gets each row before the next is computed
 }
 
@@ -126,7 +126,9 @@ type toCursor struct {
 	suspends bool
 }
 
-func (to toCursor) receive(ctx context.Context, st *statement, tx *txn.Tx, now value.Value, r *Result) error {
+func (to toCursor) receive(ctx context.Context, st *statement, tx *txn.Tx, now value.Value, _ *Result) error {
+	q := st.planned.query
+	to.cursor.SetLocks(q.Query)
 	if to.suspends && st.maySuspend(tx) {
 		if _, err := st.streamPlan(ctx, st.planned); err != nil {
 			return err
@@ -137,7 +139,7 @@ func (to toCursor) receive(ctx context.Context, st *statement, tx *txn.Tx, now v
 	if err != nil {
 		return err
 	}
-	return to.cursor.Rows.Spool.AddRows(rows, r.kinds()) // a query that locks rows, or is verified, has them in memory
+	return to.cursor.Rows.Spool.AddRows(rows, (&Result{Columns: q.Columns}).kinds()) // a query that locks rows, or is verified, has them in memory
 }
 
 func (to toCursor) discard() { to.cursor.Rows.Reset() }

@@ -78,18 +78,15 @@ func (st *statement) lockChanged(ctx context.Context, tx *txn.Tx, p *compiled) e
 	return previous.Lock(ctx, tx, st.session.running.matchedBy, nil)
 }
 
-// queryRows returns the rows of a query, without their hidden columns.
+// queryRows returns the rows of a query, without their hidden columns unless they are for a cursor.
 func (st *statement) queryRows(ctx context.Context, tx *txn.Tx, now value.Value, into *outlet) ([][]value.Value, error) {
 	q := st.planned.query
 	rows, err := st.runQuery(ctx, tx, q, now, into)
 	if err == nil {
 		err = st.releaseUnused(ctx, tx, nil)
 	}
-	if err != nil || q.Hidden == 0 {
+	if err != nil || q.Hidden == 0 || into.cursor != nil {
 		return rows, err
-	}
-	if into.cursor != nil {
-		into.cursor.Locked.Keep(q.Query, rows)
 	}
 	for i, r := range rows {
 		rows[i] = r[:len(r)-q.Hidden]

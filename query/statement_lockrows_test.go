@@ -109,6 +109,12 @@ func TestLocksTakeOnlyTheirRows(t *testing.T) {
 		{"select from job where exists (select from (select * from job for update) z where z.queue = 1 and z.id + 4 = job.id)", "1 3 5 7"},
 		{"select from generate_series(3, 4) g where exists (select from job where id = g for update)", "3 4"},
 		{"do $$ declare n int; begin select id into n from job order by id for update skip locked; end $$", "1"},
+		{"declare c cursor for " + free, ""},
+		{"declare c cursor for " + free + "\nfetch 2 from c\nfetch c", "1 3 4"},
+		{"declare c cursor for select id + 1 from claim\nmove 2 in c", "1 3"},
+		{"declare c cursor for " + free + "\nfetch 2 from c\nupdate job set queue = 5 where current of c\nfetch c\ndelete from job where current of c", "1 3 4"},
+		{"declare c cursor for " + free + "\nfetch c\ncreate table other ()\nfetch c", "1 3"},
+		{"do $$ declare c cursor for " + free + "; n int; begin open c; fetch c into n; fetch c into n; end $$", "1 3"},
 	}
 	check := func(t *testing.T, nodes int) {
 		t.Helper()
@@ -134,6 +140,31 @@ func TestLocksTakeOnlyTheirRows(t *testing.T) {
 	}
 	t.Run("nodes=1", func(t *testing.T) { check(t, 1) })
 	t.Run("nodes=3", func(t *testing.T) { check(t, 3) })
+}
+
+// A suspended query with SKIP LOCKED skips the rows that are locked or changed when it gets to them, also after it has read ahead.
+func TestCursorSkipsAtFetch(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWaiting(t, 3, 4)
+		s, other := w.Engines[0].Session(), w.Engines[2].Session()
+		defer s.Close(t.Context())
+		defer other.Close(t.Context())
+		sqltest.RunEach(t, s, "create table job (id int primary key, done bool)", "insert into job select generate_series(1, 100)")
+		for _, level := range []string{"read committed", "repeatable read", "serializable"} {
+			for _, between := range []string{"select", "create temporary table reads_ahead () on commit drop"} {
+				sqltest.RunEach(t, s, "update job set done = false", "begin isolation level "+level,
+					"declare c cursor for select id from job where not done order by id for update skip locked")
+				play(t, s, []step{{"fetch c", []string{"1"}}, {"update job set done = true where current of c", nil}})
+				run(t, s, between)
+				sqltest.RunEach(t, other, "update job set done = true where id in (2, 90)", "begin", "select from job where id between 3 and 50 for update")
+				play(t, s, []step{{"fetch 2 from c", []string{"51", "52"}}, {"move 36 in c", nil}, {"fetch 2 from c", []string{"89", "91"}}})
+				play(t, other, []step{{"select min(id) from (select id from job where id > 50 and not done for update skip locked) j", []string{"92"}}, {"rollback", nil}})
+				run(t, s, "commit")
+			}
+		}
+		sqltest.RunEach(t, s, "begin", "do $$ declare n int; begin for n in select id from job order by id for update skip locked loop exit; end loop; end $$")
+		play(t, other, []step{{"select id from job order by id limit 1 for update skip locked", []string{"11"}}}) // a loop fetches ten rows at first
+	})
 }
 
 // SKIP LOCKED reads on until it has enough rows, and returns none twice, although they tie in the order. Its limit is computed once.

@@ -50,18 +50,19 @@ func (st *statement) streamPlan(ctx context.Context, p *compiled) (*streamPlan, 
 	return atomicptr.Load(&p.stream), nil
 }
 
-// maySuspend reports whether a query may compute its rows on demand. One that locks or changes rows does not: it may have to start again.
+// maySuspend reports whether a query may compute its rows on demand. One that changes rows or waits for their locks does not: it may have to
+// start again.
 func (st *statement) maySuspend(tx *txn.Tx) bool {
 	p := st.planned
 	hasParts := len(st.returned) > 0 || (st.command != nil && st.command.hasParts)
-	onlyReads := p.command == "SELECT" && len(p.query.Locks) == 0 && !hasParts
+	onlyReads := p.command == "SELECT" && (len(p.query.Locks) == 0 || plan.CanLockAtFetch(p.query.optimized.Rel)) && !hasParts
 	return tx != nil && onlyReads && !st.verify
 }
 
 // lazyPlan returns the plan by which a query computes its rows on demand, nil if it may not or that does not pay.
 func (st *statement) lazyPlan(ctx context.Context, tx *txn.Tx) (*streamPlan, error) {
 	q := st.planned.query
-	isCheap := q.rowPlan != nil && (!q.rowPlan.CallsSession() || plan.SoleExpression(q.Query) != nil)
+	isCheap := q.rowPlan != nil && len(q.Locks) == 0 && (!q.rowPlan.CallsSession() || plan.SoleExpression(q.Query) != nil)
 	if isCheap || !st.maySuspend(tx) {
 		return nil, nil
 	}
@@ -93,6 +94,7 @@ type suspendedQuery struct {
 	rows     *cursor.Rows
 	stream   *exec.Stream
 	view     *txn.View   // nil once it reads no more
+	snapshot *txn.View   // the view, also after that: SKIP LOCKED skips the rows that have changed since
 	mark     cursor.Mark // tells which savepoints precede it
 	isPortal bool
 
@@ -127,9 +129,13 @@ func (st *statement) suspend(ctx context.Context, tx *txn.Tx, now value.Value, r
 		}
 	}
 	from := q.st.rowSource(tx, params)
-	from.Calls, from.CallRows = q.call, q.callForRows
+	q.st.locks.Plan, rows.Hidden = p.lockPlan, sp.Hidden
+	from.Calls, from.CallRows, from.Locks = q.call, q.callForRows, &q.st.locks
 	if q.stream = from.OpenStream(ctx, sp.stream, slices.Clone(params), now); q.stream.Reads() {
 		q.view = tx.OpenView(q.readAhead)
+	}
+	if len(sp.Locks) > 0 {
+		q.snapshot = q.view
 	}
 	rows.Query, s.suspended = q, append(s.suspended, q)
 	return nil
@@ -161,7 +167,8 @@ func (q *suspendedQuery) resume(ctx context.Context, fn func() error) (err error
 	if q.plan.query.bound.Procedures {
 		defer q.st.beginCommand(q.tx, q.plan.schema, q.plan.tables, q.began).end()
 	}
-	if q.view == nil {
+	view := cmp.Or(q.view, q.snapshot)
+	if view == nil {
 		return fn()
 	}
 	defer func() {
@@ -169,7 +176,7 @@ func (q *suspendedQuery) resume(ctx context.Context, fn func() error) (err error
 			q.closeView()
 		}
 	}()
-	return q.view.Read(fn)
+	return view.Read(fn)
 }
 
 // Fetch implements cursor.Query. It computes all rows if the node lacks the memory to suspend the query again.
@@ -212,9 +219,15 @@ func (q *suspendedQuery) readAhead(ctx context.Context) {
 	defer s.identity.SwitchContext(s.identity.SwitchContext(q.security))
 	defer s.settings.RollbackTo(s.settings.Mark())
 	s.settings.RollbackTo(q.settings)
-	_ = q.resume(ctx, func() error { // the fetch of these rows returns the error
+	read := func() error {
 		q.stream.ReadAhead(fetching)
 		return nil
+	}
+	_ = q.resume(ctx, func() error { // the fetch of these rows returns the error
+		if q.snapshot != nil { // other workers change the rows that it passes
+			return q.tx.ReadUnvalidated(read)
+		}
+		return read()
 	})
 }
 

@@ -93,12 +93,13 @@ type lockOp struct {
 	keyColumns  []int
 	bounds      limitBounds // of the limit above; may be nil
 	skips       bool
+	atFetch     bool // it locks the rows that the client of a Stream waits for
 	reportIndex int
 }
 
 // lockRows compiles an operator that locks rows. bounds may be nil.
 func (c *compiler) lockRows(l *plan.LockRows, bounds limitBounds, need needs) (_ operator, _ layout, err error) {
-	o := &lockOp{LockRows: l, bounds: bounds, skips: plan.HasSkipLocked(l.Locks), reportIndex: len(c.rels) - 1}
+	o := &lockOp{LockRows: l, bounds: bounds, skips: plan.HasSkipLocked(l.Locks), atFetch: c.stream != nil, reportIndex: len(c.rels) - 1}
 	need = need.with(l.Keys...)
 	if l.Rereads {
 		o.layout.ids = neededOutputs(l, need)
@@ -261,16 +262,21 @@ func (it *lockIter) readCandidates() error {
 
 // lockCandidates tries the next candidates in one step, and sets it.locked.
 func (it *lockIter) lockCandidates() (err error) {
-	n := int64(1)
-	if it.Drained {
-		n = min(it.wanted+it.spare, int64(len(it.candidates)))
+	wanted := int64(1)
+	if it.atFetch {
+		wanted = it.r.input.stream.demand
+	} else if it.Drained {
+		wanted = it.wanted
 	}
-	rows, keys := it.candidates[:n], make([][]string, len(it.Locks))
-	it.candidates = it.candidates[n:]
+	tried := int(min(wanted+it.spare, int64(len(it.candidates))))
+	rows, keys := it.candidates[:tried], make([][]string, len(it.Locks))
 	it.appendKeys(keys, it.store.columns, rows)
 	if it.skips {
 		var free []int32
-		free, err = it.source.LockFreeRows(it.r.ctx, it.Locks, keys, int(min(it.wanted, n)))
+		free, err = it.source.LockFreeRows(it.r.ctx, it.Locks, keys, int(min(wanted, int64(tried))))
+		if int64(len(free)) == wanted {
+			tried = int(free[wanted-1]) + 1 // the spare rows remain candidates
+		}
 		for i, at := range free {
 			free[i] = rows[at]
 		}
@@ -278,7 +284,8 @@ func (it *lockIter) lockCandidates() (err error) {
 	} else {
 		err = it.source.LockRows(it.r.ctx, it.Locks, keys)
 	}
-	if int64(len(rows)) < n {
+	it.candidates = it.candidates[tried:]
+	if len(rows) < tried {
 		it.spare = moreSpareRows(it.spare)
 	}
 	it.wanted -= int64(len(rows))

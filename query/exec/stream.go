@@ -67,7 +67,7 @@ func (s *streamShape) describe(r plan.Rel) {
 // compiled as one.
 func rowwiseInput(r plan.Rel) plan.Rel {
 	switch r := r.(type) {
-	case *plan.Project, *plan.ProjectSet, *plan.With:
+	case *plan.Project, *plan.ProjectSet, *plan.With, *plan.LockRows:
 		return r.Inputs()[0]
 	case *plan.Filter:
 		if _, isScan := r.Input.(*plan.Scan); !isScan {

@@ -17,7 +17,7 @@ const (
 )
 
 // Stream distributes an optimized query for a client that may only fetch its first rows. lazy is false if the first row costs about
-// as much as all, and no call or error could show the difference.
+// as much as all, and no call or error could show the difference. If the query locks rows, CanLockAtFetch must hold.
 func Stream(ctx context.Context, q *Query, j JoinOptions, k *OptimizerInput) (_ *Query, lazy bool, err error) {
 	defer interrupt.Catch(&err)
 	e := NewEstimator(k)
@@ -36,6 +36,18 @@ func Stream(ctx context.Context, q *Query, j JoinOptions, k *OptimizerInput) (_ 
 	top, _ := q.Rel.(*Project)
 	mayFail := top != nil && slices.ContainsFunc(top.Columns, func(c Computed) bool { return c.Expr.Op != Column }) && e.Rows(top) > 1
 	return &c, lazy || mayFail || CallsBelow(c.Rel) != 0 || generatesRows(q.Rel, e.Rows), nil
+}
+
+// CanLockAtFetch reports whether a suspended query can lock each row when it is fetched. It must skip the rows that have changed by then,
+// because it cannot start again. And no read may follow the locks, so that it can read ahead without them.
+func CanLockAtFetch(r Rel) bool {
+	switch r := r.(type) {
+	case *Project:
+		return !OwnReads(r) && OwnCalls(r)&CallsLock == 0 && CanLockAtFetch(r.Input)
+	case *LockRows:
+		return !slices.ContainsFunc(r.Locks, func(l Lock) bool { return l.Wait != SkipLocked }) && !locksRows(r.Input)
+	}
+	return false
 }
 
 // generatesRows reports whether a plan can return many rows without reading as many.
@@ -71,6 +83,11 @@ func (s *streamer) stream(r Rel) (_ Rel, paged bool) {
 		if in, paged := s.stream(r.Input); paged {
 			return rebuild(r, func(Rel) Rel { return in }, s.distributor.distributeSubqueries), true
 		}
+	case *LockRows:
+		c := *r
+		c.Input, _ = s.stream(r.Input)
+		c.Drained = false
+		return &c, true
 	case *With:
 		in, paged := s.stream(r.Input)
 		return r.of(in, s.distributor.gatherRows(r.Query)), paged

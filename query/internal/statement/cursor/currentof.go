@@ -12,13 +12,12 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// LockedRows identify the table rows of a cursor with FOR UPDATE or FOR SHARE, by their primary keys, for WHERE CURRENT OF.
+// lockedRows identify the table rows of a cursor with FOR UPDATE or FOR SHARE, by their primary keys, for WHERE CURRENT OF.
 //
 // The locks keep other transactions from changing these rows. The cursor's own transaction can give a row another key, or a key to
 // another row. WHERE CURRENT OF is refused if that may have happened: see Set.NoteKeyChanges.
-type LockedRows struct {
+type lockedRows struct {
 	locks []plan.Lock
-	keys  [][]value.Value // by row of the cursor: the hidden columns of its query
 	// lost has the rows that may have lost their key. A join can return them again.
 	lost   map[lostRows]bool
 	losses []keyLoss // the same in their order, for rollbackTo
@@ -35,7 +34,7 @@ type keyLoss struct {
 	mark Mark
 }
 
-func (l *LockedRows) lose(rows lostRows, mark Mark) {
+func (l *lockedRows) lose(rows lostRows, mark Mark) {
 	if !l.lost[rows] {
 		l.lost[rows] = true
 		l.losses = append(l.losses, keyLoss{rows, mark})
@@ -43,36 +42,36 @@ func (l *LockedRows) lose(rows lostRows, mark Mark) {
 }
 
 // rollbackTo forgets the key changes after a mark.
-func (l *LockedRows) rollbackTo(m Mark) {
+func (l *lockedRows) rollbackTo(m Mark) {
 	for i := len(l.losses) - 1; i >= 0 && l.losses[i].mark > m; i-- {
 		delete(l.lost, l.losses[i].rows)
 		l.losses = l.losses[:i]
 	}
 }
 
-// Keep copies the hidden columns of the rows of a locking query.
-func (l *LockedRows) Keep(q *plan.Query, rows [][]value.Value) {
-	locks := slices.DeleteFunc(slices.Clone(q.Locks), func(l plan.Lock) bool { return l.Key == nil })
-	*l = LockedRows{locks: locks, keys: make([][]value.Value, len(rows)), lost: map[lostRows]bool{}}
-	for i, r := range rows {
-		l.keys[i] = slices.Clone(r[len(r)-q.Hidden:])
+// SetLocks tells a cursor the locks of its query, whose keys are the hidden columns of its rows.
+func (c *Cursor) SetLocks(q *plan.Query) {
+	c.Rows.Hidden = q.Hidden
+	if q.Hidden > 0 {
+		locks := slices.DeleteFunc(slices.Clone(q.Locks), func(l plan.Lock) bool { return l.Key == nil })
+		c.locked = lockedRows{locks: locks, lost: map[lostRows]bool{}}
 	}
 }
 
 func tableOID(t *catalog.Table) uint32 { return system.PlaceOf(t, 0).Table }
 
-// primaryKey returns the key in the locked table t of the cursor's row with a number from 1.
-func (l *LockedRows) primaryKey(t *catalog.Table, number int64) (key []value.Value) {
-	i := slices.IndexFunc(l.locks, func(lock plan.Lock) bool { return tableOID(lock.Table) == tableOID(t) })
-	for _, column := range l.locks[i].Key {
-		key = append(key, l.keys[number-1][column])
+// primaryKey returns the key of the current row in the locked table t.
+func (c *Cursor) primaryKey(t *catalog.Table) (key []value.Value) {
+	i := slices.IndexFunc(c.locked.locks, func(lock plan.Lock) bool { return tableOID(lock.Table) == tableOID(t) })
+	for _, column := range c.locked.locks[i].Key {
+		key = append(key, c.Rows.keys[column])
 	}
 	return key
 }
 
 // rowKey returns primaryKey with the table as a string.
-func (l *LockedRows) rowKey(t *catalog.Table, number int64) string {
-	return string(row.Append([]byte(t.QualifiedName()+"\x00"), l.primaryKey(t, number)))
+func (c *Cursor) rowKey(t *catalog.Table) string {
+	return string(row.Append([]byte(t.QualifiedName()+"\x00"), c.primaryKey(t)))
 }
 
 // CurrentKey is the binder.CursorKey of the session's cursors.
@@ -82,11 +81,11 @@ func (s *Set) CurrentKey(name string, t *catalog.Table) ([]value.Value, error) {
 		return nil, err
 	}
 	oid := tableOID(t)
-	locks := slices.DeleteFunc(slices.Clone(c.Locked.locks), func(l plan.Lock) bool { return tableOID(l.Table) != oid })
+	locks := slices.DeleteFunc(slices.Clone(c.locked.locks), func(l plan.Lock) bool { return tableOID(l.Table) != oid })
 	switch {
 	case c.committed:
 		return nil, sqlstate.New(sqlstate.InvalidCursorState, "cursor %q is held from a previous transaction", name)
-	case c.Locked.locks == nil:
+	case c.locked.locks == nil:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "WHERE CURRENT OF a cursor without FOR UPDATE or FOR SHARE is not supported").
 			With("", "Add FOR UPDATE to the query of the cursor.")
 	case len(locks) == 0:
@@ -98,11 +97,11 @@ func (s *Set) CurrentKey(name string, t *catalog.Table) ([]value.Value, error) {
 	case locks[0].Table.ID != t.ID, !slices.Equal(locks[0].Table.Key, t.Key): // ALTER TABLE has rewritten the rows
 		return nil, sqlstate.New(sqlstate.ObjectInUse, "table %q was altered or truncated after cursor %q was declared", t.Name, name).
 			With("", "Declare the cursor again.")
-	case c.Locked.lost[lostRows{table: oid}], c.Locked.lost[lostRows{row: c.Locked.rowKey(t, c.taken)}]:
+	case c.locked.lost[lostRows{table: oid}], c.locked.lost[lostRows{row: c.rowKey(t)}]:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "WHERE CURRENT OF is not supported after rows of table %q were deleted or had their primary key changed", t.Name).
 			With("", "Identify the row by its primary key.")
 	}
-	return c.Locked.primaryKey(t, c.taken), nil
+	return c.primaryKey(t), nil
 }
 
 // NoteKeyChanges tells the session's cursors about a change that deletes rows or assigns their primary key. A hidden row ID is never
@@ -121,11 +120,11 @@ func (s *Set) NoteKeyChanges(change *binder.Change) {
 	}
 	for name, c := range s.byName {
 		switch {
-		case c.Locked.locks == nil:
+		case c.locked.locks == nil:
 		case name == change.Cursor:
-			c.Locked.lose(lostRows{row: c.Locked.rowKey(t, c.taken)}, s.NextMark())
+			c.locked.lose(lostRows{row: c.rowKey(t)}, s.NextMark())
 		default:
-			c.Locked.lose(lostRows{table: tableOID(t)}, s.NextMark())
+			c.locked.lose(lostRows{table: tableOID(t)}, s.NextMark())
 		}
 	}
 }

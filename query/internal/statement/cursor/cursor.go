@@ -25,7 +25,7 @@ type Cursor struct {
 	taken     int64 // rows taken so far; the last one is the current row
 	beyond    bool  // it is after the last row
 	mark      Mark  // tells which savepoints precede it
-	Locked    LockedRows
+	locked    lockedRows
 }
 
 // The options of DECLARE, as the parser numbers them.

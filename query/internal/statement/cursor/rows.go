@@ -20,11 +20,14 @@ type Rows struct {
 	Spool *exec.RowSpool
 	// Query is nil if it has ended.
 	Query Query
+	// Hidden is the number of columns at the end of each row that Take leaves out: the keys of the rows that the query locks.
+	Hidden int
 
-	keeps    bool  // the spool keeps the rows that were taken, for rewind
-	taken    int   // of the spool
-	err      error // that follows the last row of the spool
-	failed   bool  // a fetch has returned err
+	keys     []value.Value // the hidden columns of the last row that was taken
+	keeps    bool          // the spool keeps the rows that were taken, for rewind
+	taken    int           // of the spool
+	err      error         // that follows the last row of the spool
+	failed   bool          // a fetch has returned err
 	fetching bool
 }
 
@@ -99,6 +102,10 @@ func (r *Rows) rewind() {
 func (r *Rows) Take(n int) ([][]value.Value, error) {
 	rows, err := r.Spool.Take(n)
 	r.taken += len(rows)
+	for i := 0; r.Hidden > 0 && i < len(rows); i++ {
+		visible := len(rows[i]) - r.Hidden
+		rows[i], r.keys = rows[i][:visible:visible], rows[i][visible:]
+	}
 	return rows, err
 }
 

@@ -152,7 +152,7 @@ func (s *Set) DeclaredAt(name string) (m Mark) {
 func (s *Set) RollbackTo(m Mark) {
 	s.closeIf(func(c *Cursor) bool { return c.mark > m })
 	for _, c := range s.byName {
-		c.Locked.rollbackTo(m)
+		c.locked.rollbackTo(m)
 	}
 }
 
