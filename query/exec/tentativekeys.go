@@ -28,17 +28,17 @@ func tentativeKeys(j *plan.Join, rest *plan.Expr) (keys []joinKey, guards []*pla
 		return nil, nil
 	}
 	for _, e := range plan.Conjuncts(rest) {
-		if e.Op != plan.Case || len(e.Args) != 3 || !plan.IsNullConstant(e.Args[2]) ||
-			plan.IsVolatile(e) || plan.ContainsSubquery(e.Args[1]) || !mayRunAhead(plan.CallsOf(e)) {
+		guard, test := plan.SplitConditional(e)
+		if guard == nil || plan.IsVolatile(e) || plan.ContainsSubquery(test) || !mayRunAhead(plan.CallsOf(e)) {
 			continue
 		}
-		equal, _ := splitCondition(&plan.Join{Left: j.Left, Right: j.Right, On: e.Args[1]})
+		equal, _ := splitCondition(&plan.Join{Left: j.Left, Right: j.Right, On: test})
 		if equal == nil {
 			continue
 		}
 		keys = append(keys, equal...)
 		right := plan.OutputSet(j.Right)
-		for _, g := range plan.Conjuncts(e.Args[0]) {
+		for _, g := range plan.Conjuncts(guard) {
 			if !plan.ExprColumns(g).Intersects(right) && !plan.CanFail(g) && !plan.ContainsSubquery(g) {
 				guards = append(guards, g)
 			}

@@ -25,6 +25,19 @@ const maxReportedCliffs = 3
 // anyOperator matches each line of EXPLAIN.
 var anyOperator = regexp.MustCompile(``)
 
+// wholeScan matches a scan in EXPLAIN that no index condition follows.
+var wholeScan = regexp.MustCompile(`Seq Scan on |Index (Only )?Scan .*(\n *(Filter|Heap Fetches|->|SubPlan|Planning)|$)`)
+
+// theirWork returns PostgreSQL's work by the lines of its EXPLAIN ANALYZE, for tables of a size. A scan of a whole table counts in full even
+// if an early match has ended it: that depends on where the generated rows are, and not on their number.
+func theirWork(lines []string, rows int) int64 {
+	work := rowsOfOperators(lines, anyOperator)
+	if wholeScan.MatchString(strings.Join(lines, "\n")) {
+		return max(work, int64(rows))
+	}
+	return work
+}
+
 // A workload is the work of one statement on both servers, in rows. PostgreSQL's is 0 if it did not answer in time.
 type workload struct{ ours, theirs int64 }
 
@@ -106,7 +119,7 @@ func (c *growthComparison) measure(statements []string, rows int) iter.Seq[workl
 			case expected != nil && expected[i].Error == "" && !slices.Equal(answer, slices.Sorted(slices.Values(expected[i].Rows))):
 				c.t.Errorf("PHANTOM_SEED=%d generates\n%s;\nis       %q\nexpected %q", c.seed, sql, answer, expected[i].Rows)
 			}
-			if !yield(workload{ours, rowsOfOperators(plans[i].Rows, anyOperator)}) {
+			if !yield(workload{ours, theirWork(plans[i].Rows, rows)}) {
 				return
 			}
 		}

@@ -56,7 +56,8 @@ func (g *subqueryGenerator) columns() (outer, inner []string) {
 
 // from returns the FROM and WHERE clauses of a subquery, to which conditions can be added.
 func (g *subqueryGenerator) from() string {
-	return " from " + g.oneOf("s", "s", "s", "s join o p on p.id = s.plain", "(select * from s union all select * from s where v = 1) s") +
+	return " from " + g.oneOf("s", "s", "s", "s join o p on "+g.oneOf("p.id = s.plain", "p.id = s.plain + 1", "p.plain * 2 = s.id"),
+		"(select * from s union all select * from s where v = 1) s") +
 		" where " + g.oneOf("true", "s.v < 60", "s.nullable > 0 and s.label > ''")
 }
 
@@ -98,6 +99,7 @@ func (g *subqueryGenerator) failingKeyQueries() (list []string) {
 		"select o.id from o where o.v = 3 or exists (select from s where %s)",
 		"select o.id, coalesce(nullif(o.part, 1), (select max(s.id) from s where %s)) from o",
 		"select o.id, (select count(*) from s where s.part = o.part and %s) from o",
+		"select o.id, q.id from o left join s q on q.id = o.id and (o.v = 3 or exists (select from s where %s))",
 	} {
 		list = append(list, fmt.Sprintf(form, g.oneOf("s.id + 1 = o.id", "s.id * 2 = o.id", "s.plain * 2 = o.plain + 1")))
 	}

@@ -110,3 +110,21 @@ select count(*), count(g) from owner o left join generate_series(1, 30000) g on 
 select count(*) from owner o where k > 0 or exists (select from item i where v::int = o.id);
 select sum((select count(*) from item i where i.k = o.k and v::int = o.id)) from owner o;
 select sum(case when k < 5 then (select count(*) from item i where i.id + 1 = 8 / o.n) end) from owner o;
+-- A row can have several matches, for which alone the left operand is computed.
+select count(*) from item i where v::int in (select n from few f where f.k = i.k);
+select count(*) from item i where (v::int, k) in (select n, k from few f where f.k = i.k);
+select count(*) from item i where v::int not in (select id from few f where f.k = i.k);
+select count(*) from item i where v::int >= all (select id from few f where f.k = i.k);
+select count(*) from owner o where k < 4 and id in (select v::int from item i where i.k = o.k);
+-- The correlation guards the conditions of LATERAL, and those of a join within a subquery.
+select count(*) from few f, lateral (select distinct id from item i where i.k = f.k and v::int > 3) l;
+select count(l.id) from few f left join lateral (select id from item i where i.k = f.k and v::int > 3 order by id) l on true;
+select sum((select count(*) from item i join owner o on o.id = i.v::int where i.k = f.k)) from few f;
+select sum((select count(*) from owner o join item i on o.id = i.v::int where i.k = f.k)) from few f;
+select sum((select count(o.id) from item i left join owner o on o.id = i.v::int + 1 and o.k > 1 where i.k = f.k)) from few f;
+select count(*) from few f where n + 0 in (select o.id from item i join owner o on o.id = i.v::int where i.k = f.k);
+select sum((select count(*) from item i join owner o on o.id = i.v::int where i.k = f.k + 1)) from few f;
+-- The other conditions of a left join guard a subquery among them.
+select count(f.id) from owner o left join few f on f.k = o.k and (o.id = 3 or (select count(*) from item i where i.id = 8 / o.n) > 0);
+select count(f.id) from owner o left join few f on f.k = o.k and o.id < (select max(i.big * 20) from item i where i.k = o.k);
+select count(f.id) from owner o left join few f on f.k = o.k - 1 and o.id < (select max(i.big * 20) from item i where i.k = o.k);

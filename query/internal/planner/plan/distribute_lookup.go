@@ -186,6 +186,9 @@ func TestsAllPairs(r *Join) bool {
 
 // comparedOperands returns the operands of a condition by which a join can find pairs without testing all. They are nil for others.
 func comparedOperands(c *Expr) (a, b *Expr) {
+	if _, then := SplitConditional(c); then != nil && then.Op == Compare && then.Test == Equal { // a tentative key of a hash join
+		c = then
+	}
 	if c.Op == Not && c.Args[0].Op == Distinct {
 		c = c.Args[0]
 	} else if c.Op != Compare || c.Test == NotEqual || c.Test != Equal && !ComparesAsIntegers(c) {

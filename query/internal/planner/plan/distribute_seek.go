@@ -48,6 +48,16 @@ func (d *distributor) seekWork(r Rel) (cost, matches float64) {
 	return math.Inf(1), 0
 }
 
+// firstRowsWork is the cost of seekWork for a limit that runs once, and so may also scan for its first rows.
+func (d *distributor) firstRowsWork(r Rel) float64 {
+	if limit, ok := r.(*Limit); ok {
+		if p, g := d.seekPlan(limit); p != nil {
+			return d.totalCost(p, g)
+		}
+	}
+	return math.Inf(1)
+}
+
 // seeksPay reports whether seekWork for each row of d.outer costs less than to test the rows of a large table in memory.
 func (d *distributor) seeksPay(r Rel) bool {
 	n, all := 1.0, d.storedRows(r)
@@ -100,7 +110,11 @@ func (d *distributor) seekRight(r *Join) Rel {
 	if w == nil {
 		return nil
 	}
-	if cost, _ := d.seekWork(w.Input); n*(perRow+cost) >= joinCost {
+	cost, _ := d.seekWork(w.Input)
+	if testsExistence && isSingleRow(r.Left) {
+		cost = min(cost, d.firstRowsWork(w.Input))
+	}
+	if n*(perRow+cost) >= joinCost {
 		return nil
 	}
 	left, each := d.gatherRows(r.Left), d.distributeWithParams(w)

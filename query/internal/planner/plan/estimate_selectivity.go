@@ -93,6 +93,9 @@ func rangeBound(c *Expr) (column ID, upper bool) {
 
 // selectivity returns the fraction of rows for which a condition is true.
 func (e *Estimator) selectivity(c *Expr) float64 {
+	if _, then := SplitConditional(c); then != nil { // the guard of a pinned condition repeats other conjuncts
+		return e.selectivity(then)
+	}
 	switch c.Op {
 	case Constant:
 		if IsBoolConstant(c, true) {

@@ -15,6 +15,7 @@ import (
 //   - An aggregate comes after the join if the outer rows are few (aggregateAfterJoin). Otherwise its input is restricted: it is
 //     joined with the distinct keys of a copy of the outer rows.
 //   - A part that does not depend on the outer row stays. If it fails, the executor raises the error only if there is an outer row.
+//   - The condition of a join within the subquery meets only the rows that are joined with a copy of the outer rows (inlineJoin).
 //
 // If none of these applies, the subquery runs for each outer row.
 
@@ -140,6 +141,11 @@ func (p *decorrelator) pin(e *Expr) *Expr {
 		return e
 	}
 	return p.guard.protect(slices.DeleteFunc(slices.Clone(p.conds), func(c *Expr) bool { return p.pinned[c] != nil }), e)
+}
+
+// withTest returns the conditions of the join for ANY or ALL: the extracted ones, and the test of a pair that matches by these.
+func (p *decorrelator) withTest(test *Expr) []*Expr {
+	return slices.Concat(p.conds, MapExprs(Conjuncts(test), p.pin))
 }
 
 // extractFailing moves the conditions of an operator with the columns own to p.conds, if they can fail. The conditions that cannot

@@ -39,6 +39,14 @@ func Conditional(cond, e *Expr) *Expr {
 	return &Expr{Op: Case, Type: e.Type, Args: []*Expr{cond, e, {Op: Constant, Type: e.Type}}, At: e.At}
 }
 
+// SplitConditional undoes Conditional. It returns nils for other expressions.
+func SplitConditional(e *Expr) (cond, then *Expr) {
+	if e.Op != Case || len(e.Args) != 3 || !IsNullConstant(e.Args[2]) {
+		return nil, nil
+	}
+	return e.Args[0], e.Args[1]
+}
+
 // guardArguments makes those arguments and sort keys of filtered aggregates conditional that can fail. Later steps can then compute them
 // apart from their aggregate. A filter that must not be evaluated twice moves to a projection below.
 func (o *optimizer) guardArguments(r *Aggregate) {
@@ -49,7 +57,7 @@ func (o *optimizer) guardArguments(r *Aggregate) {
 		}
 		guarded := map[*Expr]*Expr{} // an argument can be a sort key too
 		guard := func(e *Expr) *Expr {
-			if !CanFail(e) || (e.Op == Case && len(e.Args) == 3 && e.Args[0].Same(a.Filter) && IsNullConstant(e.Args[2])) {
+			if cond, _ := SplitConditional(e); !CanFail(e) || (cond != nil && cond.Same(a.Filter)) {
 				return e
 			}
 			if !isRepeatable(a.Filter) {

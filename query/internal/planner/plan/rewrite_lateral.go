@@ -91,23 +91,27 @@ func (e *lateralInliner) inlineJoin(in Rel, r *Join) (Rel, bool) {
 	if r.Lateral || r.Kind == Full || r.On != nil && ContainsSubquery(r.On) {
 		return nil, false
 	}
-	// A condition that can fail could be tested before the correlation: by another order of the joins, or as a key of this one.
 	// PostgreSQL runs a left join with a correlated right side for each outer row, even in EXISTS.
-	isGuarded := e.pinsConditions || (r.Kind == Left && e.isCorrelated(r.Right))
-	if isGuarded && r.On != nil && canFailByRow(r.On) {
-		return nil, false
+	isGuarded := (e.pinsConditions || (r.Kind == Left && e.isCorrelated(r.Right))) && r.On != nil && canFailByRow(r.On)
+	if isGuarded && r.Kind == Inner && !e.isCorrelated(r.Left) {
+		c.Left, c.Right = r.Right, r.Left
 	}
 	var ok bool
-	if c.Left, ok = e.inline(in, r.Left); !ok || !e.isCorrelated(r.Right) {
-		return &c, ok
+	if c.Left, ok = e.inline(in, c.Left); !ok {
+		return nil, false
 	}
 	// The outer rows are part of the left side now, so the join condition can refer to them.
 	p := &decorrelator{optimizer: e.optimizer, outer: e.outer, pinsConditions: e.pinsConditions, ignoreDuplicates: r.Kind == Semi || r.Kind == Anti}
-	if c.Right, ok = p.decorrelate(r.Right); !ok || p.overNoRows != nil || len(p.deferred) > 0 {
+	if c.Right, ok = p.decorrelate(c.Right); !ok || p.overNoRows != nil || len(p.deferred) > 0 {
 		return nil, false
 	}
 	if r.On != nil {
 		p.conds = append(p.conds, Conjuncts(r.On)...)
+	}
+	if isGuarded {
+		// Another order of the joins could test the condition before the correlation. And a key is computed before the other conjuncts.
+		safe, others := splitSafe(p.conds)
+		c.Left, p.conds = Fence(c.Left), append(safe, MapExprs(others, func(cond *Expr) *Expr { return guard(nil).protect(safe, cond) })...)
 	}
 	if c.On = nil; len(p.conds) > 0 {
 		c.On = Conjunction(p.conds)

@@ -175,28 +175,23 @@ func (o *optimizer) subqueryToSemiJoin(in Rel, c *Expr) (Rel, bool) {
 	if c.Op == Exists {
 		return newJoin(kind, in, right, p.conds), true
 	}
-	y := MapExprs(resultColumns(sub)[:len(x)], func(e *Expr) *Expr { return p.pin(Substitute(e, p.deferred)) })
+	y := MapExprs(resultColumns(sub)[:len(x)], func(e *Expr) *Expr { return Substitute(e, p.deferred) })
+	if c.Op == AnyOf {
+		return newJoin(Semi, in, right, p.withTest(rowComparison(c.Test, x, y, c.At))), true
+	}
 	if in, x, ok = p.guardOperands(in, right, c, x); !ok {
 		return nil, false
 	}
-	switch {
-	case c.Op == AnyOf:
-		return newJoin(Semi, in, right, append(p.conds, rowComparison(c.Test, x, y, c.At))), true
-	case len(x) > 1:
-		return o.allRowsToAntiJoin(in, right, c, x, y, p.conds)
+	if len(x) > 1 {
+		return p.allRowsToAntiJoin(in, right, c, x, y)
 	}
-	return o.allToAntiJoin(in, right, c, x[0], y[0], p.conds)
+	return p.allToAntiJoin(in, right, c, x[0], y[0])
 }
 
-// guardOperands keeps the left operands x of ANY or ALL, if they can fail, from the rows of in whose subquery has no row. It returns the
-// left side and the operands for the join with right, and reports false if the subquery must stay.
+// guardOperands keeps the left operands x of an uncorrelated ALL, if they can fail, from the rows of in if the subquery has no row. It
+// returns the left side and the operands for the join with right, and reports false if the subquery must stay.
 func (p *decorrelator) guardOperands(in, right Rel, c *Expr, x []*Expr) (Rel, []*Expr, bool) {
-	switch {
-	case !slices.ContainsFunc(x, p.canFail):
-		return in, x, true
-	case len(p.conds) > 0 && (p.hasAtMostOneMatch(right) || (c.Op == AllOf && len(x) > 1)):
-		return in, MapExprs(x, p.pin), true
-	case len(p.conds) > 0, c.Op == AnyOf: // a pinned operand is no key, and the join could have to test all pairs
+	if len(p.conds) > 0 || !slices.ContainsFunc(x, p.canFail) {
 		return in, x, true
 	}
 	guarded, operands := projectColumns(in, in.Outputs()), slices.Clone(x)
@@ -216,11 +211,12 @@ func (p *decorrelator) guardOperands(in, right Rel, c *Expr, x []*Expr) (Rel, []
 }
 
 // allToAntiJoin replaces a comparison with ALL by an anti join. A match is a row for which the comparison is false or
-// null. x and y are the compared expressions. Without other join conditions (conds), it tests for nulls by EXISTS over
+// null. x and y are the compared expressions. Without other join conditions, it tests for nulls by EXISTS over
 // copies of right, and reports false if right cannot be copied.
 //
 // NOT IN is <> ALL. Unlike with NOT EXISTS, a null on either side of a comparison rejects the row.
-func (o *optimizer) allToAntiJoin(in, right Rel, c, x, y *Expr, conds []*Expr) (Rel, bool) {
+func (p *decorrelator) allToAntiJoin(in, right Rel, c, x, y *Expr) (Rel, bool) {
+	o := p.optimizer
 	cond := &Expr{Op: Compare, Type: Boolean, Test: c.Test.Not(), Args: []*Expr{x, y}, At: c.At}
 	notNull := unionOf(notNullColumns(in), notNullColumns(right))
 	var nulls []*Expr
@@ -231,10 +227,10 @@ func (o *optimizer) allToAntiJoin(in, right Rel, c, x, y *Expr, conds []*Expr) (
 	}
 	switch {
 	case len(nulls) == 0:
-		return newJoin(Anti, in, right, append(conds, cond)), true
-	case len(conds) > 0:
+		return newJoin(Anti, in, right, p.withTest(cond)), true
+	case len(p.conds) > 0:
 		or := &Expr{Op: Or, Type: Boolean, Args: append(nulls, cond), At: c.At}
-		return newJoin(Anti, in, right, append(conds, or)), true
+		return newJoin(Anti, in, right, p.withTest(or)), true
 	case hasLimit(right) || !o.chargeCopyBudget(right):
 		return nil, false // a second evaluation could return other rows
 	}
@@ -444,9 +440,15 @@ func (o *optimizer) unnestLateral(r *Join) Rel {
 	if r.Sequenced || Volatile(r.Right) || CallsBelow(r.Right)&ChangesSession != 0 {
 		return r
 	}
-	p := &decorrelator{optimizer: o, outer: OutputSet(r.Left), domain: r.Left}
+	start := decorrelator{optimizer: o, outer: OutputSet(r.Left), domain: r.Left, pinsConditions: true}
+	p := new(start)
 	right, ok := p.decorrelate(r.Right)
-	if !ok || p.overNoRows != nil && r.Kind != Inner && r.On != nil {
+	if !ok && RowsCanFail(r.Right) { // as in PostgreSQL, a plain join is better than a run for each row
+		start.pinsConditions = false
+		p = new(start)
+		right, ok = p.decorrelate(r.Right)
+	}
+	if !ok || (p.overNoRows != nil && r.Kind != Inner && r.On != nil) {
 		return o.inlineLateral(r)
 	}
 	var on []*Expr
@@ -457,7 +459,7 @@ func (o *optimizer) unnestLateral(r *Join) Rel {
 		return newJoin(r.Kind, r.Left, right, append(p.conds, on...))
 	}
 	// The value of some columns is computed after the join, so the join needs other column IDs.
-	p = &decorrelator{optimizer: o, outer: p.outer, domain: r.Left}
+	p = new(start)
 	sub, mapping := o.copyWithNewIDs(r.Right)
 	if right, ok = p.decorrelate(sub); !ok { // the budget for copies is spent
 		return r

@@ -19,17 +19,17 @@ func resultColumns(sub Rel) (list []*Expr) {
 // subquery then stays, and the executor answers it with hash tables.
 //
 // A null does not reject all rows here: (1, null) is unequal to (2, 2).
-func (o *optimizer) allRowsToAntiJoin(in, right Rel, c *Expr, x, y, conds []*Expr) (Rel, bool) {
+func (p *decorrelator) allRowsToAntiJoin(in, right Rel, c *Expr, x, y []*Expr) (Rel, bool) {
 	notNull := unionOf(notNullColumns(in), notNullColumns(right))
 	nulls := nullTests(x, notNull)
 	switch {
 	case len(nulls)+len(nullTests(y, notNull)) == 0:
-		return newJoin(Anti, in, right, append(conds, rowComparison(c.Test.Not(), x, y, c.At))), true
-	case len(conds) > 0:
-		return newJoin(Anti, in, right, append(conds, rowIsNotFalse(c.Test.Not(), x, y, notNull, c.At))), true
+		return newJoin(Anti, in, right, p.withTest(rowComparison(c.Test.Not(), x, y, c.At))), true
+	case len(p.conds) > 0:
+		return newJoin(Anti, in, right, p.withTest(rowIsNotFalse(c.Test.Not(), x, y, notNull, c.At))), true
 	case len(nullTests(y, notNull)) > 0: // a search for nulls reads the whole subquery, as the hash tables do
 		return nil, false
-	case isCorrelated(c.Sub) || hasLimit(right) || !o.chargeCopyBudget(right):
+	case isCorrelated(c.Sub) || hasLimit(right) || !p.optimizer.chargeCopyBudget(right):
 		return nil, false
 	}
 	// The join decides the rows without nulls, and can look them up. Only a row with a null makes the subquery run.
