@@ -109,6 +109,8 @@ func TestLocksTakeOnlyTheirRows(t *testing.T) {
 		{"select from job where exists (select from (select * from job for update) z where z.queue = 1 and z.id + 4 = job.id)", "1 3 5 7"},
 		{"select from generate_series(3, 4) g where exists (select from job where id = g for update)", "3 4"},
 		{"do $$ declare n int; begin select id into n from job order by id for update skip locked; end $$", "1"},
+		{"select max((select id from job where id = g for update nowait)) filter (where g > 6) from generate_series(1, 8) g", "7 8"},
+		{"select max((select id from job where id = g for update)) filter (where g = 4) over () from generate_series(3, 5) g", "4"},
 		{"declare c cursor for " + free, ""},
 		{"declare c cursor for " + free + "\nfetch 2 from c\nfetch c", "1 3 4"},
 		{"declare c cursor for select id + 1 from claim\nmove 2 in c", "1 3"},
@@ -164,6 +166,27 @@ func TestCursorSkipsAtFetch(t *testing.T) {
 		}
 		sqltest.RunEach(t, s, "begin", "do $$ declare n int; begin for n in select id from job order by id for update skip locked loop exit; end loop; end $$")
 		play(t, other, []step{{"select id from job order by id limit 1 for update skip locked", []string{"11"}}}) // a loop fetches ten rows at first
+	})
+}
+
+// A write can move the snapshot past a change of the rows that SKIP LOCKED has read ahead. Such a row must not be returned as it was.
+func TestSkipLockedAfterSnapshotMoves(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootWaiting(t, 3, 4)
+		s, other := w.Engines[0].Session(), w.Engines[2].Session()
+		defer s.Close(t.Context())
+		defer other.Close(t.Context())
+		sqltest.RunEach(t, s, "create table job (id int primary key, done bool)", "insert into job select generate_series(1, 4)",
+			"create table counter (id int primary key, n int)", "insert into counter values (1, 0)")
+		const count = "update counter set n = n + 1 where id = 1"
+		for _, level := range []string{"read committed", "repeatable read", "serializable"} {
+			for _, moves := range []string{count, "select from job where id = 2 for update"} {
+				sqltest.RunEach(t, s, "update job set done = false", "begin isolation level "+level,
+					"declare c cursor for select id from job where not done order by id for update skip locked", "fetch c")
+				sqltest.RunEach(t, other, "update job set done = true where id = 2", count)
+				play(t, s, []step{{moves, nil}, {"fetch all from c", []string{"3", "4"}}, {"commit", nil}})
+			}
+		}
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/state/settings"
 	"github.com/phantomdb/phantomdb/query/internal/statement/cursor"
 	"github.com/phantomdb/phantomdb/query/internal/statement/ddl"
+	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -94,7 +95,6 @@ type suspendedQuery struct {
 	rows     *cursor.Rows
 	stream   *exec.Stream
 	view     *txn.View   // nil once it reads no more
-	snapshot *txn.View   // the view, also after that: SKIP LOCKED skips the rows that have changed since
 	mark     cursor.Mark // tells which savepoints precede it
 	isPortal bool
 
@@ -134,9 +134,6 @@ func (st *statement) suspend(ctx context.Context, tx *txn.Tx, now value.Value, r
 	if q.stream = from.OpenStream(ctx, sp.stream, slices.Clone(params), now); q.stream.Reads() {
 		q.view = tx.OpenView(q.readAhead)
 	}
-	if len(sp.Locks) > 0 {
-		q.snapshot = q.view
-	}
 	rows.Query, s.suspended = q, append(s.suspended, q)
 	return nil
 }
@@ -167,8 +164,7 @@ func (q *suspendedQuery) resume(ctx context.Context, fn func() error) (err error
 	if q.plan.query.bound.Procedures {
 		defer q.st.beginCommand(q.tx, q.plan.schema, q.plan.tables, q.began).end()
 	}
-	view := cmp.Or(q.view, q.snapshot)
-	if view == nil {
+	if q.view == nil {
 		return fn()
 	}
 	defer func() {
@@ -176,7 +172,7 @@ func (q *suspendedQuery) resume(ctx context.Context, fn func() error) (err error
 			q.closeView()
 		}
 	}()
-	return view.Read(fn)
+	return q.view.Read(fn)
 }
 
 // Fetch implements cursor.Query. It computes all rows if the node lacks the memory to suspend the query again.
@@ -224,8 +220,8 @@ func (q *suspendedQuery) readAhead(ctx context.Context) {
 		return nil
 	}
 	_ = q.resume(ctx, func() error { // the fetch of these rows returns the error
-		if q.snapshot != nil { // other workers change the rows that it passes
-			return q.tx.ReadUnvalidated(read)
+		if len(q.plan.query.Locks) > 0 { // other workers change the rows that it passes
+			return (&rowsource.Transaction{Tx: q.tx, Locks: &q.st.locks}).ReadUnvalidated(read)
 		}
 		return read()
 	})

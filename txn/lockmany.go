@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,9 @@ type LockOptions struct {
 	// Same skips keys that were written since the read timestamp. Otherwise the transaction moves
 	// its read timestamp, and is aborted if its read set has changed.
 	Same bool
+	// Since, unless 0, is an earlier read timestamp for Same: that of unvalidated reads, which do not keep the transaction from moving.
+	// It excludes Limit.
+	Since hlc.Timestamp
 	// Limit, unless 0, skips all keys after so many that were not skipped. It needs NoWait, Same, distinct keys, and a mode that
 	// excludes writes.
 	Limit int
@@ -53,7 +57,7 @@ type LockOptions struct {
 // At ReadCommitted it returns ErrStatementStale, with all locks, if one of the keys was read before and has changed since.
 func (t *Tx) Lock(ctx context.Context, keys []string, c LockOptions) (skipped map[string]bool, err error) {
 	c = t.supported(c)
-	if c.Limit == 0 { // otherwise such keys must count
+	if c.Limit == 0 && c.Since == 0 { // otherwise such keys must count, or may have changed before they were locked
 		keys = t.withoutLocked(keys, c.mode())
 	}
 	return t.lockMany(ctx, keys, c, nil)
@@ -122,7 +126,7 @@ func (t *Tx) lockMany(ctx context.Context, keys []string, c LockOptions, locked 
 			f.TS = 0
 		}
 		switch {
-		case f.Busy || c.Same && f.TS > t.at:
+		case f.Busy || (c.Same && f.TS > cmp.Or(c.Since, t.at)):
 			skipped[f.Key] = true
 		case locked != nil:
 			if t.c.observe(f.TS); t.guarding {

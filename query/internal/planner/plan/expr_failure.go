@@ -216,6 +216,8 @@ func operatorCanFail(r Rel) bool {
 		return (r.Count != nil && !isRowIndependent(r.Count)) || (r.Offset != nil && !isRowIndependent(r.Offset))
 	case *Shared: // any reader can be the first
 		return r.canFail
+	case *LockRows: // a lock is an effect
+		return true
 	case *Recursive: // it need not end
 		return true
 	}

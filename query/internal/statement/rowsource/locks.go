@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
@@ -35,6 +36,7 @@ type Locks struct {
 	// Found are the rows that the operators have asked to lock; may be nil.
 	Found     *LockedKeys
 	tentative []string
+	skipsFrom hlc.Timestamp // the snapshot of the first rows that SKIP LOCKED has read; 0 before
 	Change    Change
 	// MayRepeat makes all new locks tentative, for a run that Restart may replace.
 	MayRepeat bool
@@ -81,7 +83,7 @@ func (l *Locks) noteTentative(tx *txn.Tx, keys ...string) {
 }
 
 // Restart forgets which rows a run has found, because another takes its place.
-func (l *Locks) Restart() { l.Found, l.MayRepeat = nil, false }
+func (l *Locks) Restart() { l.Found, l.MayRepeat, l.skipsFrom = nil, false, 0 }
 
 // LockFirst locks the rows that the last attempt has found, tentatively. Otherwise others could change one of them during each attempt.
 func (l *Locks) LockFirst(ctx context.Context, tx *txn.Tx, last *LockedKeys) error {
@@ -197,8 +199,23 @@ func (s *Transaction) getChanged(ctx context.Context, key string) ([]byte, bool,
 	return lockwait.GetAndLock(ctx, s.Tx, key, txn.LockOptions{Mode: c.Mode, Existing: true, Speculative: true, NoWait: c.OnlyFree})
 }
 
-// ReadUnvalidated is txn.Tx.ReadUnvalidated.
-func (s *Transaction) ReadUnvalidated(fn func() error) error { return s.Tx.ReadUnvalidated(fn) }
+// ReadUnvalidated is txn.Tx.ReadUnvalidated for the rows of SKIP LOCKED.
+func (s *Transaction) ReadUnvalidated(fn func() error) error {
+	err := s.Tx.ReadUnvalidated(fn)
+	if s.Locks != nil && s.Locks.skipsFrom == 0 {
+		s.Locks.skipsFrom = s.Tx.At()
+	}
+	return err
+}
+
+// earlierSnapshot returns the snapshot of the rows of SKIP LOCKED if the transaction has moved on since, and otherwise 0. Nothing has
+// validated these rows then.
+func (s *Transaction) earlierSnapshot() hlc.Timestamp {
+	if s.Locks == nil || s.Locks.skipsFrom >= s.Tx.At() {
+		return 0
+	}
+	return s.Locks.skipsFrom
+}
 
 // LockRows locks rows until the transaction ends. It waits for other holders, or fails with NOWAIT. If a row has changed since it was read,
 // the statement or its transaction must start again. keys has a list for each lock, in which an empty key stands for no row.
@@ -236,11 +253,11 @@ func (s *Transaction) noteFound(l *plan.Lock, keys []string) {
 	}
 }
 
-// LockFreeRows is LockRows for SKIP LOCKED. It locks the first wanted rows that no other transaction has locked, or has changed since the
-// snapshot, and returns their positions.
+// LockFreeRows is LockRows for SKIP LOCKED. It locks the first wanted rows that no other transaction has locked, or has changed since they
+// were read, and returns their positions.
 func (s *Transaction) LockFreeRows(ctx context.Context, locks []plan.Lock, keys [][]string, wanted int) (free []int32, err error) {
 	rows := len(keys[0])
-	canLimit := rows > wanted && hasKeyPerRow(locks, keys[0])
+	canLimit := rows > wanted && s.earlierSnapshot() == 0 && hasKeyPerRow(locks, keys[0])
 	for next := 0; next < rows && len(free) < wanted; {
 		size, limit := wanted-len(free), 0
 		if canLimit { // the leaseholder passes the taken rows
@@ -292,7 +309,7 @@ func hasKeyPerRow(locks []plan.Lock, keys []string) bool {
 // validated, so it skips a changed row also for a table whose own clause waits. limit is txn.LockOptions.Limit.
 func (s *Transaction) tryLocks(ctx context.Context, l *plan.Lock, keys []string, limit int) (skipped map[string]bool, err error) {
 	o := lockwait.RowOptions(l)
-	o.Same, o.Limit = true, limit
+	o.Same, o.Since, o.Limit = true, s.earlierSnapshot(), limit
 	s.noteRequest(keys)
 	if l.Wait == plan.SkipLocked {
 		return s.Tx.Lock(ctx, keys, o)
