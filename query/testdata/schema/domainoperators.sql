@@ -120,10 +120,13 @@ select a from amount where l[1] > 0;
 create table copied as select array[a] as r, l[1] as e from amount;
 select r[1] + e from copied;
 -- Functions of arrays and recursive queries keep the domain.
-select id, 'ann' = any (others || others), (others || mail)[1] = 'ann', (mail || others)[1] = 'ANN', 'Z' = any (others || '{z}') from account order by 1;
-select id, 'ANN' = any (array_append(others, mail)), 'Z' = any (array_prepend('z', others)), 'X' = any (array_remove(others, 'y')) from account order by 1;
+select id, 'ann' = any (others || others), (others || mail)[1] = 'ann', (mail || others)[1] = 'ANN', 'Z' = any (others || 'z'::email) from account order by 1;
+select id, 'ANN' = any (array_append(others, mail)), 'Z' = any (array_prepend('z'::email, others)), 'X' = any (array_remove(others, 'y')) from account order by 1;
 select id, 'ANN' = any (array_fill(mail, '{2}')), 'ann' = any (trim_array(others, 1)), 'ann' = any (others || 'z'::text) from account where id < 3 order by 1;
 with recursive r (m, n) as (select mail, 1 from account union all select m, n + 1 from r where n < 2 and m = 'ANN') select m = 'CY', n from r order by 2, 1;
 create domain positive as int check (value > 0);
-select array_append('{1}'::positive[], '0');
-select pg_typeof(array_append('{1}'::positive[], '2'))::text, pg_typeof(array_append('{1}'::positive[], 0))::text;
+create table lists (p positive[] check (array_remove(p, null) = p and cardinality(p || '{1}') < 5));
+insert into lists values ('{2}');
+update lists set p = array_append(p, '0');
+do $$ declare p positive[] = '{1}'; begin p = array_append(p, '0'); end $$;
+select pg_typeof(array_append('{1}'::positive[], 2::positive))::text, pg_typeof(array_append('{1}'::positive[], 0))::text;

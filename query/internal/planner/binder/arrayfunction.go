@@ -45,34 +45,38 @@ func arraySignature(name string, args int) string {
 	return ""
 }
 
+// callForArray binds a call of one of arraySignatures that returns an array of the elements of its arguments.
+func (b *binder) callForArray(s *scope, f *pgquery.FuncCall, name, signature string) (*plan.Expr, error) {
+	args, err := b.wholeArguments(s, name, f.Args)
+	if err != nil {
+		return nil, err
+	}
+	e, err := b.scalarCall(name, asOperands(args), b.positionOf(f.Location))
+	if err != nil {
+		return nil, err
+	}
+	return b.withElementDomain(e, signature, args), nil
+}
+
 // withElementDomain gives the array that a call returns the domain that its arguments A and E have in common. A literal of unknown type
-// becomes a value of that domain.
-func (b *binder) withElementDomain(call *plan.Expr, signature string, args []*plan.Expr) (*plan.Expr, error) {
+// that becomes an element has the base type, because nothing has checked it.
+func (b *binder) withElementDomain(call *plan.Expr, signature string, args []*plan.Expr) *plan.Expr {
 	var domains []uint32
-	hasLiteral := false
 	for i, a := range args {
 		switch {
 		case signature[i] != 'A' && signature[i] != 'E':
-		case isUntyped(a):
-			hasLiteral = true
+		case isUntyped(a) && call.Op == plan.Call && call.Func.Name == "array_remove" && i > 0:
 		case isArray(a):
 			domains = append(domains, b.elementDomain(a.Type))
 		default:
 			domains = append(domains, b.arrayDomain(a.Type))
 		}
 	}
-	if domains = slices.Compact(domains); len(domains) != 1 || domains[0] == 0 {
-		return call, nil
+	domains = slices.Compact(domains)
+	if len(domains) != 1 {
+		return call
 	}
-	call = withDomain(call, domains[0])
-	if !hasLiteral {
-		return call, nil
-	}
-	checked, err := b.checkDomain(call, b.schema.DomainOf(call.Type))
-	if err != nil {
-		return nil, err
-	}
-	return withDomain(checked, domains[0]), nil
+	return withDomain(call, domains[0])
 }
 
 // arrayFunction binds a call of one of arraySignatures. It returns nil if the name or the arguments are those of another function.
@@ -200,7 +204,9 @@ func (o *operation) anyOfArray(x *pgquery.A_Expr, name string) (*plan.Expr, erro
 		if err = b.countCopies(left, len(items)-1); err != nil {
 			return nil, err
 		}
-		e, err := b.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) { return o.anyOfItems(name, all, left, items) })
+		e, err := b.computeOnce(left, func(left *plan.Expr) (*plan.Expr, error) {
+			return b.computeAll(items, func(items []*plan.Expr) (*plan.Expr, error) { return o.anyOfItems(name, all, left, items) })
+		})
 		b.resolveListedArray(x.Rexpr)
 		return e, err
 	}

@@ -50,15 +50,14 @@ func (b *binder) builtInCall(s *scope, f *pgquery.FuncCall) (*plan.Expr, error) 
 	case (name == "now" || name == "transaction_timestamp") && len(f.Args) == 0:
 		return plan.Convert(&plan.Expr{Op: plan.Now, Type: value.Type{Kind: value.Timestamp}, At: at}, value.Type{Kind: value.TimestampTZ}), nil
 	}
-	args, err := b.wholeArguments(s, name, f.Args)
+	if signature := arraySignature(name, len(f.Args)); strings.HasSuffix(signature, "A") {
+		return b.callForArray(s, f, name, signature)
+	}
+	args, err := b.arguments(s, name, f.Args)
 	if err != nil {
 		return nil, err
 	}
-	e, err := b.scalarCall(name, asOperands(args), at)
-	if signature := arraySignature(name, len(args)); err == nil && strings.HasSuffix(signature, "A") {
-		return b.withElementDomain(e, signature, args)
-	}
-	return e, err
+	return b.scalarCall(name, args, at)
 }
 
 // scalarCall binds the call of a built-in scalar function. Polymorphic functions, and those that expand to other

@@ -41,10 +41,7 @@ func (o *operation) in(x *pgquery.A_Expr, name string) (*plan.Expr, error) {
 // This follows PostgreSQL's transformAExprIn. The OR gives SQL's nulls for free: without a match, a null in the list makes
 // IN null, so NOT IN is never true.
 func (o *operation) inList(list []*plan.Expr, name string) (*plan.Expr, error) {
-	left, result := list[0], &plan.Expr{Op: plan.Or, Type: plan.Boolean, At: o.at}
-	if name == "<>" {
-		result.Op = plan.And
-	}
+	left := list[0]
 	// Elements that do not depend on the row are converted to a common type if there is one. The others are compared
 	// in their own types.
 	constants, positions := []*plan.Expr{left}, []int(nil)
@@ -62,17 +59,11 @@ func (o *operation) inList(list []*plan.Expr, name string) (*plan.Expr, error) {
 			list[at] = constants[i+1]
 		}
 	}
-	for _, e := range list[1:] {
-		test, err := o.test(name, left, e)
-		if err != nil {
-			return nil, err
-		}
-		result.Args = append(result.Args, test)
+	compare := func(items []*plan.Expr) (*plan.Expr, error) { return o.anyOfItems(name, name == "<>", left, items) }
+	if len(positions) > 1 && len(positions) == len(list)-1 { // PostgreSQL makes an array of them
+		return o.binder.computeAll(list[1:], compare)
 	}
-	if len(result.Args) == 1 {
-		result = result.Args[0]
-	}
-	return result, nil
+	return compare(list[1:])
 }
 
 // dependsOnRow reports whether an expression refers to a column of the query itself.

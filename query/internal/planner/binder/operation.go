@@ -58,12 +58,12 @@ func (o *operation) operand(n *pgquery.Node) (*plan.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return o.keepingDomain(e), nil
+	return keepingDomain(e), nil
 }
 
-// keepingDomain is asOperand, but keeps a domain for which there can be an operator.
-func (o *operation) keepingDomain(e *plan.Expr) *plan.Expr {
-	if e.Type.Domain != 0 && len(o.binder.schema.Functions) > 0 {
+// keepingDomain is asOperand, but keeps a domain: there can be an operator for it, and || passes it on.
+func keepingDomain(e *plan.Expr) *plan.Expr {
+	if e.Type.Domain != 0 {
 		return e
 	}
 	return asOperand(e)
@@ -131,7 +131,7 @@ func (o *operation) applyBuiltIn(name string, left, right *plan.Expr) (*plan.Exp
 	}
 	e, err := o.binder.binaryOperator(name, asOperand(left), asOperand(right), o.at)
 	if err == nil && name == "||" && isArray(e) {
-		return o.binder.withElementDomain(e, "AA", []*plan.Expr{left, right})
+		return o.binder.withElementDomain(e, "AA", []*plan.Expr{left, right}), nil
 	}
 	return e, err
 }

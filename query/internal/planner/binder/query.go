@@ -230,6 +230,21 @@ func (b *binder) computeEachOnce(list []*plan.Expr, bind func(list []*plan.Expr)
 	})
 }
 
+// computeAll is computeEachOnce for the items of a list, which can be long. Their calls are made even if bind needs only the first items.
+func (b *binder) computeAll(items []*plan.Expr, bind func(items []*plan.Expr) (*plan.Expr, error)) (*plan.Expr, error) {
+	i := slices.IndexFunc(items, plan.IsVolatile)
+	if i < 0 {
+		return bind(items)
+	}
+	if err := b.enter(); err != nil {
+		return nil, err
+	}
+	defer b.leave()
+	return b.computeOnce(items[i], func(item *plan.Expr) (*plan.Expr, error) {
+		return b.computeAll(slices.Replace(slices.Clone(items), i, i+1, item), bind)
+	})
+}
+
 // countCopies counts copies of e against the statement's size limit, and fails if it is exceeded. Nested
 // expressions that the plan repeats would otherwise grow exponentially.
 func (b *binder) countCopies(e *plan.Expr, copies int) error {

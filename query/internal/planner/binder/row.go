@@ -144,7 +144,7 @@ func (o *operation) compareRow(name string, left []*plan.Expr, right rowOperand)
 	if err != nil {
 		return nil, err
 	}
-	return o.test(name, record, o.keepingDomain(right.whole))
+	return o.test(name, record, keepingDomain(right.whole))
 }
 
 // checkRowLengths returns an error unless two rows have the same number of fields, and at least one.
@@ -227,7 +227,7 @@ func (o *operation) withFields(left, right *plan.Expr, bind func(left, right *pl
 	b := o.binder
 	defer b.restoreOperands(b.withoutOperands())
 	b.collation = plan.MergeCollations(left.Type.Collation, right.Type.Collation)
-	e, err := bind(o.keepingDomain(left), o.keepingDomain(right))
+	e, err := bind(keepingDomain(left), keepingDomain(right))
 	if err != nil {
 		return nil, err
 	}

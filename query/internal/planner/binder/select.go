@@ -529,7 +529,7 @@ type distinctness struct {
 func (b *binder) project(rel plan.Rel, out []namedColumn, exprs []*plan.Expr, keys []plan.Key, distinct distinctness) (plan.Rel, []namedColumn, error) {
 	p, last := &plan.Project{Input: rel}, &plan.Project{}
 	needsFinalProjection := false // last computes or removes a column
-	mayPostpone := len(keys) > 0 && distinct == (distinctness{})
+	mayPostpone := len(keys) > distinct.keys && !distinct.results
 	setsConfig := mayPostpone && slices.ContainsFunc(exprs, func(e *plan.Expr) bool { return plan.CallsOf(e)&plan.CallsSetConfig != 0 })
 	for i, e := range exprs {
 		e = b.unknownAsText(e)
