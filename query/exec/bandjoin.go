@@ -42,26 +42,19 @@ func (c *compiler) compileBand(cond *plan.Expr, left, right *layout) (*band, err
 		return nil, nil
 	}
 	var b band
-	for _, e := range plan.Conjuncts(cond) {
-		if e.Op != plan.Compare || e.Test == plan.Equal || e.Test == plan.NotEqual || plan.ContainsSubquery(e) || !plan.ComparesAsIntegers(e) {
-			continue
-		}
-		l, r, leftIsLess := e.Args[0], e.Args[1], e.Test == plan.Less || e.Test == plan.LessEqual
-		if readsOnly(l, right) {
-			l, r, leftIsLess = r, l, !leftIsLess
-		}
+	for _, x := range enclosingFirst(inequalities(cond, left, right)) {
 		bound := &b.begin
-		if leftIsLess {
+		if x.leftIsLess {
 			bound = &b.end
 		}
-		if *bound != nil || !readsOnly(l, left) || !readsOnly(r, right) {
+		if *bound != nil {
 			continue
 		}
-		ofLeft, err := c.expr(l, left)
+		ofLeft, err := c.expr(x.left, left)
 		if err != nil {
 			return nil, err
 		}
-		ofRight, err := c.expr(r, right)
+		ofRight, err := c.expr(x.right, right)
 		if err != nil {
 			return nil, err
 		}
@@ -71,6 +64,41 @@ func (c *compiler) compileBand(cond *plan.Expr, left, right *layout) (*band, err
 		return nil, nil
 	}
 	return new(b), nil
+}
+
+// An inequality compares an expression of each side of a join.
+type inequality struct {
+	left, right *plan.Expr
+	leftIsLess  bool
+}
+
+// inequalities returns the conjuncts of a condition that can bound a band.
+func inequalities(cond *plan.Expr, left, right *layout) (list []inequality) {
+	for _, e := range plan.Conjuncts(cond) {
+		if e.Op != plan.Compare || e.Test == plan.Equal || e.Test == plan.NotEqual || plan.ContainsSubquery(e) || !plan.ComparesAsIntegers(e) {
+			continue
+		}
+		x := inequality{e.Args[0], e.Args[1], e.Test == plan.Less || e.Test == plan.LessEqual}
+		if readsOnly(x.left, right) {
+			x = inequality{x.right, x.left, !x.leftIsLess}
+		}
+		if readsOnly(x.left, left) && readsOnly(x.right, right) {
+			list = append(list, x)
+		}
+	}
+	return list
+}
+
+// enclosingFirst puts two inequalities first that enclose one value, as BETWEEN does. They leave fewer pairs than unrelated ones.
+func enclosingFirst(list []inequality) []inequality {
+	for i, a := range list {
+		for _, b := range list[:i] {
+			if a.leftIsLess != b.leftIsLess && (a.left.Same(b.left) || a.right.Same(b.right)) {
+				return append([]inequality{a, b}, list...)
+			}
+		}
+	}
+	return list
 }
 
 // readsOnly reports whether an expression refers to columns, and a layout has all of them.

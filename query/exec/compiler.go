@@ -184,7 +184,7 @@ func (c *compiler) rel(r plan.Rel, need needs) (operator, layout, error) {
 // with the layout of its rows.
 func (c *compiler) operator(r plan.Rel, need needs) (operator, layout, error) {
 	defer func(before []filteredColumn) { c.filteredColumns = before }(c.filteredColumns)
-	if !passesFilters(r) {
+	if c.filteredColumns != nil && !passesFilters(r) {
 		c.filteredColumns = nil
 	}
 	switch r := r.(type) {

@@ -32,8 +32,10 @@ type filteredColumn struct {
 // input.
 func passesFilters(r plan.Rel) bool {
 	switch r := r.(type) {
-	case *plan.Scan, *plan.Filter, *plan.Project, *plan.BloomProbe:
+	case *plan.Scan, *plan.BloomProbe:
 		return true
+	case *plan.Filter, *plan.Project:
+		return !plan.Volatile(r)
 	case *plan.Join:
 		return r.Kind != plan.Full && !r.Lateral
 	}

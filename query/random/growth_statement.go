@@ -56,7 +56,7 @@ func (g *subqueryGenerator) columns() (outer, inner []string) {
 
 // from returns the FROM and WHERE clauses of a subquery, to which conditions can be added.
 func (g *subqueryGenerator) from() string {
-	return " from " + g.oneOf("s", "s", "s", "s join o p on "+g.oneOf("p.id = s.plain", "p.id = s.plain + 1", "p.plain * 2 = s.id"),
+	return " from " + g.oneOf("s", "s", "s", "s join o p on "+g.oneOf("p.id = s.plain", "p.id = s.plain + 1", "p.plain * 2 = s.id", "p.id between s.plain and s.plain + 1 and p.id >= s.part"),
 		"(select * from s union all select * from s where v = 1) s") +
 		" where " + g.oneOf("true", "s.v < 60", "s.nullable > 0 and s.label > ''")
 }

@@ -259,7 +259,7 @@ func (s *Schema) Script() (list []string) {
 		list = slices.Concat(list, insertScript(t.name, t.rows), t.childScript())
 	}
 	if s.logsCalls {
-		list = append(list, logScript()...)
+		list = append(append(list, logScript()...), "analyze") // or PostgreSQL may take a join for too large to hash its rows
 	}
 	return list
 }

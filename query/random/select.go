@@ -259,6 +259,7 @@ func (g *generator) groupBy(s *scope, isUnfiltered bool) (*node, *scope) {
 			break
 		}
 		c := pick(g.Rand, s.columns)
+		isStored := c.stored // PostgreSQL can replace other columns by subqueries, whose copies it takes for different
 		if g.IntN(4) == 0 {
 			text := map[value.Kind]string{value.Int4: "(@ % 2)", value.Text: "left(@, 1)", value.Date: "(@ - 1)"}[c.kind]
 			if text != "" {
@@ -266,7 +267,7 @@ func (g *generator) groupBy(s *scope, isUnfiltered bool) (*node, *scope) {
 			}
 		}
 		switch {
-		case outside.counts() && g.IntN(3) == 0: // one call, however often it is repeated
+		case outside.counts() && isStored && g.IntN(3) == 0: // one call, however often it is repeated
 			g.sites = outside
 			c = rowExpr{node: g.inClause("group", always, func() *node { return g.logged(c.kind, c.node) }), kind: c.kind}
 			g.sites.rule = noCalls

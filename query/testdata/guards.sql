@@ -128,3 +128,6 @@ select sum((select count(*) from item i join owner o on o.id = i.v::int where i.
 select count(f.id) from owner o left join few f on f.k = o.k and (o.id = 3 or (select count(*) from item i where i.id = 8 / o.n) > 0);
 select count(f.id) from owner o left join few f on f.k = o.k and o.id < (select max(i.big * 20) from item i where i.k = o.k);
 select count(f.id) from owner o left join few f on f.k = o.k - 1 and o.id < (select max(i.big * 20) from item i where i.k = o.k);
+-- A column on the nullable side waits for the join, even if it has a value for nulls.
+select count(*), sum(s.n) from owner o left join (select id, coalesce(v, '7')::int n from item where k < 4) s on s.id = o.id where o.k < 6;
+select count(*), sum(s.n) from owner o left join (select id, k, coalesce(v, '7')::int n from item where k < 4) s on s.id = o.id where s.k is distinct from 2;

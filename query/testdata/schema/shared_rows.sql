@@ -147,3 +147,20 @@ with w as (select nextval('unused') n from item) update taken set n = 0 where n 
 with w as (select nextval('unused') n) select id from item where id = 99 and exists (select from w where n = grp);
 with w as (select nextval('unused') n) select id, (select n from w where n = grp) from item where id = 99;
 select nextval('unused');
+-- A join or a subquery around a volatile select list spares none of its calls. DISTINCT ON and a list of items make PostgreSQL's.
+create table numbered (id int primary key, g int);
+insert into numbered select i, i % 100 from generate_series(1, 3000) i;
+analyze numbered;
+create sequence draws cache 100000;
+select setval('draws', 1, false);
+select sum(n) from numbered join (select id, nextval('draws') n from numbered order by id) x using (id) where g = 3;
+select setval('draws', 1, false);
+select sum(n) from (select id, nextval('draws') n from numbered order by id) x where id in (select id from numbered where g = 3);
+select setval('draws', 1, false);
+select sum(n) from (select id, nextval('draws') n from numbered order by id) x where not exists (select from numbered o where o.id = x.id and g > 0);
+select setval('draws', 1, false);
+select sum(n) from (select id, nextval('draws') n from numbered order by id) x join (values (2500), (2600)) v (id) using (id);
+select setval('draws', 1, false);
+select distinct on (g) g, nextval('draws') from numbered where g < 3 order by g, id;
+select id = any (array[id, nextval('draws')]), nextval('draws') from numbered where id = 1;
+select id in (1, nextval('draws')), nextval('draws') from numbered where id = 1;

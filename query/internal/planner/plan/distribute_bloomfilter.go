@@ -263,6 +263,9 @@ func (f *bloomPlacement) selectivity(r Rel, keys []*Expr) float64 {
 // inputWithKeys returns the input that the keys come from, and the keys as expressions of that input. It returns
 // nil if removing input rows by their keys would also remove or change output rows with other keys.
 func inputWithKeys(r Rel, keys []*Expr) (Rel, []*Expr) {
+	if callsVolatile(r) {
+		return nil, nil
+	}
 	var keyColumns ColumnSet
 	for _, k := range keys {
 		keyColumns.Add(plainColumn(k))

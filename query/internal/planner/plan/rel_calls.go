@@ -137,8 +137,13 @@ func showsSequenceOrder(r Rel, limited bool, sequences *[]*Expr) (shows bool) {
 			return !shows
 		})
 	})
-	_, isLimit := r.(*Limit)
-	return shows || slices.ContainsFunc(r.Inputs(), func(in Rel) bool { return showsSequenceOrder(in, limited || isLimit, sequences) })
+	return shows || slices.ContainsFunc(r.Inputs(), func(in Rel) bool { return showsSequenceOrder(in, limited || stopsEarly(r), sequences) })
+}
+
+// stopsEarly reports whether an operator is a limit that may not take all rows of its input.
+func stopsEarly(r Rel) bool {
+	l, ok := r.(*Limit)
+	return ok && l.Count != nil && !l.isBarrier()
 }
 
 // NextvalIn returns the call of nextval that an expression is, apart from casts. It returns nil for other expressions, and for nil.
@@ -208,8 +213,7 @@ func ReadAhead(r Rel) (ahead Rel, readsLater bool) {
 		if len(in) != 1 {
 			return nil, false
 		}
-		_, isLimit := r.(*Limit)
-		r, limited = in[0], limited || isLimit
+		r, limited = in[0], limited || stopsEarly(r)
 	}
 	switch {
 	case r == top || !Reads(r):

@@ -210,6 +210,11 @@ func nullPropagating(e *Expr) (s ColumnSet) {
 		}
 	case And, Or, Coalesce, Greatest, Least:
 		return intersectAll(e.Args, nullPropagating)
+	case Case:
+		if cond, _ := SplitConditional(e); cond != nil && cond.Op == Column {
+			s.Add(cond.ID)
+		}
+		return s
 	default:
 		return nil
 	}

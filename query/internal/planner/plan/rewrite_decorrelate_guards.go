@@ -148,6 +148,18 @@ func (p *decorrelator) withTest(test *Expr) []*Expr {
 	return slices.Concat(p.conds, MapExprs(Conjuncts(test), p.pin))
 }
 
+// hasKey reports whether a hash join can find the rows of its side right by one of some conditions, which may be pinned.
+func hasKey(conds []*Expr, right Rel) bool {
+	own := OutputSet(right)
+	return slices.ContainsFunc(conds, func(c *Expr) bool {
+		if _, then := SplitConditional(c); then != nil {
+			c = then
+		}
+		return c.Op == Compare && c.Test == Equal && readsRow(c.Args[0]) && readsRow(c.Args[1]) &&
+			ExprColumns(c.Args[0]).Intersects(own) != ExprColumns(c.Args[1]).Intersects(own)
+	})
+}
+
 // extractFailing moves the conditions of an operator with the columns own to p.conds, if they can fail. The conditions that cannot
 // fail must have been extracted. It returns the conditions that stay, and reports false if one can neither stay nor move.
 func (p *decorrelator) extractFailing(conds []*Expr, own ColumnSet) (staying []*Expr, ok bool) {

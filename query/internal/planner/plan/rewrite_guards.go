@@ -1,6 +1,10 @@
 package plan
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/phantomdb/phantomdb/query/value"
+)
 
 // These rewrites keep what can fail (expr_failure.go) from rows that it need not meet: conditions that cannot fail come first, and
 // projections wait for joins and limits. rewrite_decorrelate_guards.go does the same for a subquery that becomes a join.
@@ -102,14 +106,26 @@ func (r *Project) splitLate(isLate func(Computed) bool) *Project {
 
 // failingAboveJoin returns a projection, the side of a join, with its columns that can fail on top of the others. It returns nil if none of
 // them can wait for the join. on are the columns that the join needs. isPadded is true if the join adds rows of nulls for this side.
-func (r *Project) failingAboveJoin(on ColumnSet, isPadded bool) *Project {
-	isLate := func(c Computed) bool {
-		return !on.Has(c.ID) && canFailByRow(c.Expr) && (!isPadded || passesNulls(c.Expr, OutputSet(r.Input)))
-	}
+func (o *optimizer) failingAboveJoin(r *Project, on ColumnSet, isPadded bool) *Project {
+	isLate := func(c Computed) bool { return !on.Has(c.ID) && canFailByRow(c.Expr) }
 	if !slices.ContainsFunc(r.Columns, isLate) || callsVolatile(r) {
 		return nil
 	}
-	return r.splitLate(isLate)
+	input := OutputSet(r.Input)
+	needsMatch := func(c Computed) bool { return isPadded && isLate(c) && !passesNulls(c.Expr, input) }
+	if !slices.ContainsFunc(r.Columns, needsMatch) {
+		return r.splitLate(isLate)
+	}
+	// A column that is true in each row tells these from the rows of nulls.
+	marked, hasRow := projectColumns(r.Input, r.Input.Outputs()), ColumnRef(o.newID(), Boolean)
+	marked.Columns = append(marked.Columns, Computed{hasRow.ID, constantFor(hasRow, value.NewBool(true))})
+	guarded := &Project{Input: marked, Columns: slices.Clone(r.Columns)}
+	for i, c := range r.Columns {
+		if needsMatch(c) {
+			guarded.Columns[i].Expr = Conditional(hasRow, c.Expr)
+		}
+	}
+	return guarded.splitLate(isLate)
 }
 
 // waitsForLimit reports whether a column should be computed only for the rows that a limit returns: it can fail, or has a

@@ -96,8 +96,8 @@ func (e *lateralInliner) inlineJoin(in Rel, r *Join) (Rel, bool) {
 	if isGuarded && r.Kind == Inner && !e.isCorrelated(r.Left) {
 		c.Left, c.Right = r.Right, r.Left
 	}
-	var ok bool
-	if c.Left, ok = e.inline(in, c.Left); !ok {
+	left, ok := c.Left, false
+	if c.Left, ok = e.inline(in, left); !ok {
 		return nil, false
 	}
 	// The outer rows are part of the left side now, so the join condition can refer to them.
@@ -109,12 +109,30 @@ func (e *lateralInliner) inlineJoin(in Rel, r *Join) (Rel, bool) {
 		p.conds = append(p.conds, Conjuncts(r.On)...)
 	}
 	if isGuarded {
-		// Another order of the joins could test the condition before the correlation. And a key is computed before the other conjuncts.
-		safe, others := splitSafe(p.conds)
-		c.Left, p.conds = Fence(c.Left), append(safe, MapExprs(others, func(cond *Expr) *Expr { return guard(nil).protect(safe, cond) })...)
+		// Another order of the joins could test the condition before the correlation. In the fixed one, only keys keep the outer rows and a
+		// pinned condition from meeting all pairs. A run for each outer row can search instead.
+		var isPinned bool
+		p.conds, isPinned = pinToPairs(p.conds, OutputSet(c.Right))
+		if (isPinned && !hasKey(p.conds, c.Right)) || correlatesByInequality(left) {
+			return nil, false
+		}
+		c.Left = Fence(c.Left)
 	}
 	if c.On = nil; len(p.conds) > 0 {
 		c.On = Conjunction(p.conds)
 	}
 	return &c, true
+}
+
+// pinToPairs returns the conjuncts of a join, of which those that can fail for a row of the side right are tested only after those that
+// cannot fail. As keys or bounds they would be computed for all its rows. It reports whether there are such conjuncts.
+func pinToPairs(conds []*Expr, right ColumnSet) (_ []*Expr, isPinned bool) {
+	safe, others := splitSafe(conds)
+	failsForRight := func(e *Expr) bool { return canFailByRow(e) && ExprColumns(e).Intersects(right) }
+	for i, c := range others {
+		if len(safe) > 0 && (c.Op != Compare || slices.ContainsFunc(c.Args, failsForRight)) {
+			others[i], isPinned = guard(nil).protect(safe, c), true
+		}
+	}
+	return append(safe, others...), isPinned
 }

@@ -337,7 +337,8 @@ func (r *Project) splitPushable(conds []*Expr) (below, above []*Expr) {
 		}
 	}
 	for _, c := range conds {
-		if ExprColumns(c).Intersects(costly) {
+		// As in PostgreSQL, a plain condition can spare the calls of a volatile column, and one with a subquery for each row cannot.
+		if ExprColumns(c).Intersects(costly) || (hasRowSubquery(c) && callsVolatile(r)) {
 			above = append(above, c)
 			continue
 		}

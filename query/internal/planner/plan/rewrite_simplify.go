@@ -222,12 +222,12 @@ func (o *optimizer) join(r *Join) Rel {
 	case neverMatches:
 		c.On, c.Right = nil, emptyRel(c.Right)
 	}
-	return c.projectLate()
+	return o.projectLate(&c)
 }
 
 // projectLate moves projections from the inputs of a join above it, if the join condition does not need the
 // computed columns. Joins are then adjacent, and can be reordered. If only some columns can move, it moves those that can fail.
-func (r *Join) projectLate() Rel {
+func (o *optimizer) projectLate(r *Join) Rel {
 	var on ColumnSet
 	if r.On != nil {
 		on = ExprColumns(r.On)
@@ -243,7 +243,7 @@ func (r *Join) projectLate() Rel {
 		if isPadded || slices.ContainsFunc(p.Columns, func(c Computed) bool {
 			return ContainsSubquery(c.Expr) || IsVolatile(c.Expr) || (on.Has(c.ID) && (c.Expr.Op != Column || c.Expr.ID != c.ID))
 		}) {
-			return p.failingAboveJoin(on, isPadded)
+			return o.failingAboveJoin(p, on, isPadded)
 		}
 		return p
 	}

@@ -443,7 +443,7 @@ func (o *optimizer) unnestLateral(r *Join) Rel {
 	start := decorrelator{optimizer: o, outer: OutputSet(r.Left), domain: r.Left, pinsConditions: true}
 	p := new(start)
 	right, ok := p.decorrelate(r.Right)
-	if !ok && RowsCanFail(r.Right) { // as in PostgreSQL, a plain join is better than a run for each row
+	if (!ok || !hasKey(p.conds, right)) && RowsCanFail(r.Right) { // PostgreSQL's plain join is better than a run or a test for each pair
 		start.pinsConditions = false
 		p = new(start)
 		right, ok = p.decorrelate(r.Right)
