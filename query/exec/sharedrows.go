@@ -143,6 +143,8 @@ func (c *compiler) withQuery(w *plan.With, need needs) (operator, layout, error)
 	if w.AmongPlans != 0 {
 		s.key, s.depth = spoolKey{amongPlans: w.AmongPlans}, statementDepth
 		c.spoolUse = forOtherPlans
+	} else if c.depth > 0 && s.depth == 0 && plan.Volatile(w.Query) { // as for the subquery of an expression: see keepRows
+		s.depth, c.spoolUse = statementDepth, max(c.spoolUse, forOtherRuns)
 	}
 	c.with = s
 	in, l, err := c.rel(w.Input, need)

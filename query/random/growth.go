@@ -26,10 +26,10 @@ const maxReportedCliffs = 3
 var anyOperator = regexp.MustCompile(``)
 
 // wholeScan matches a scan in EXPLAIN that no index condition follows.
-var wholeScan = regexp.MustCompile(`Seq Scan on .*actual|Index (Only )?Scan .*actual.*(\n *(Filter|Heap Fetches|->|SubPlan|Planning)|$)`)
+var wholeScan = regexp.MustCompile(`Seq Scan on |Index (Only )?Scan .*(\n *(Filter|Heap Fetches|->|SubPlan|Planning)|$)`)
 
 // theirWork returns PostgreSQL's work by the lines of its EXPLAIN ANALYZE, for tables of a size. A scan of a whole table counts in full even
-// if an early match has ended it: that depends on where the generated rows are, and not on their number.
+// if an early match has ended it, or a condition on one outer row has spared it: that depends on the values of the rows, not on their number.
 func theirWork(lines []string, rows int) int64 {
 	work := rowsOfOperators(lines, anyOperator)
 	if wholeScan.MatchString(strings.Join(lines, "\n")) {

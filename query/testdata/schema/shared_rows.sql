@@ -164,3 +164,4 @@ select setval('draws', 1, false);
 select distinct on (g) g, nextval('draws') from numbered where g < 3 order by g, id;
 select id = any (array[id, nextval('draws')]), nextval('draws') from numbered where id = 1;
 select id in (1, nextval('draws')), nextval('draws') from numbered where id = 1;
+update numbered set g = 0 where id < 3 returning (with w as (select nextval('draws') n) select n + g from w);

@@ -108,13 +108,14 @@ func (d *distributor) searchesByParams(r Rel) bool {
 	return d.accessCost(s, conds) < d.accessCost(s, others) || d.cheapestSearch(s, conds) != nil && d.cheapestSearch(s, others) == nil
 }
 
-// suppliesKeys reports whether one side of a join is a lookup by a parameter beyond d.params, whose rows have keys of a large other side.
+// suppliesKeys reports whether one side of a join is a lookup by a parameter beyond d.params, by whose rows a large other side can be searched.
 func (d *distributor) suppliesKeys(side, other Rel, r *Join) bool {
 	f, ok := side.(*Filter)
 	if !ok || r.On == nil || !d.hasOuterParam(f.Cond) || !isKeyLookup(f, nil) {
 		return false
 	}
-	return d.rows(other) >= minIndexedRows && isKeyLookup(other, determinedColumns(nil, Conjuncts(r.On), OutputSet(other)))
+	p := &probePlanner{distributor: d, outer: OutputSet(side), outerRows: 1}
+	return d.rows(other) >= minIndexedRows && p.searchSide(other, Conjuncts(r.On)) != nil
 }
 
 // hasOuterParam reports whether a condition has a parameter beyond d.params.
