@@ -22,7 +22,7 @@ import (
 //
 // Nodes that share a group always exchange heartbeats. In a small cluster a node also monitors each node that it calls. In a
 // large one that would be a heartbeat between all pairs of nodes, so a prompt answer counts as a sign of life: a node is
-// only monitored after a call has failed or has run for an interval, or when the meta group begins to suspect it.
+// only monitored after a call has failed or has run for an interval and the callPatience, or when the meta group begins to suspect it.
 
 // monitorTimeout is how long node heartbeats are exchanged with a node after the last reason for it. In a large cluster it is
 // shortMonitorTimeout if the node's heartbeats arrive: a moment of overload makes the calls between all nodes slow.
@@ -42,6 +42,8 @@ type circuitBreakers struct {
 	all   hiddenMap   // consensus.NodeID to *circuitBreaker
 	large atomic.Bool // the cluster has more than maxNodesMonitoringAll nodes
 	view  *meta.State // of the last noteViewChange
+	// patience is only for updateBreakers.
+	patience callPatience
 }
 
 // A circuitBreaker tracks the calls to one node and its silence.
@@ -57,6 +59,7 @@ type circuitBreaker struct {
 	// Only for updateBreakers.
 	lastUsed   time.Time // time of the last update that found it in use, or of the first one
 	lastPrompt time.Time // of the last update that found no slow call
+	wasSlow    bool      // the last update found one
 	lastNeeded time.Time // of the last reason to monitor the node; zero unless the Host monitors it for this breaker
 }
 
@@ -187,17 +190,25 @@ func (n *Node) isSuspected(id consensus.NodeID) bool {
 // called once per heartbeat interval.
 func (n *Node) updateBreakers(now time.Time) {
 	n.noteViewChange()
+	isLarge, patience := n.breakers.large.Load(), &n.breakers.patience
+	patience.decay(now)
 	for id, v := range mapIn(n.breakers.all).Range {
 		id, c := id.(consensus.NodeID), v.(*circuitBreaker)
 		used, doubted, slow := c.used.Swap(false), c.doubted.Swap(false), c.calls.age()
 		if used || c.lastUsed.IsZero() {
 			c.lastUsed = now
 		}
-		n.updateMonitoring(id, c, now, doubted || slow || used && !n.breakers.large.Load())
-		n.updateBreaker(id, c, used || slow)
+		if isAnswered := c.wasSlow && !slow && !doubted; isAnswered && isLarge {
+			patience.noteAnswer(now.Sub(c.lastPrompt), n.o.Interval)
+		}
+		c.wasSlow = slow
 		if !slow || c.lastPrompt.IsZero() {
 			c.lastPrompt = now
-		} else if now.Sub(c.lastPrompt) > overdueCall {
+		}
+		overdueFor := now.Sub(c.lastPrompt) - patience.length
+		n.updateMonitoring(id, c, now, doubted || (slow && overdueFor >= 0) || (used && !isLarge))
+		n.updateBreaker(id, c, used || slow)
+		if overdueFor > overdueCall {
 			n.host.ProbeLink(id)
 		}
 		if now.Sub(c.lastUsed) > monitorTimeout {

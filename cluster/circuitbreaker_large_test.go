@@ -26,6 +26,10 @@ type largeCluster struct {
 func newLargeCluster(t *testing.T) largeCluster {
 	l := largeCluster{Local: newCluster(t, 10, withNetworkDelay(map[string]cluster.Handler{
 		"hang": func(ctx context.Context, _ *cluster.Request) ([]byte, error) { <-ctx.Done(); return nil, ctx.Err() },
+		"slow": func(context.Context, *cluster.Request) ([]byte, error) {
+			time.Sleep(300 * time.Millisecond)
+			return nil, nil
+		},
 	}))}
 	id := createSingleShard(t, l.Local)
 	s, _ := l.Node(1).View()
@@ -56,6 +60,24 @@ func TestPromptCallsNeedNoHeartbeats(t *testing.T) {
 		require.True(t, l.stranger.HasBreaker(l.leader.ID()))
 		time.Sleep(11 * time.Second)
 		require.False(t, l.stranger.HasBreaker(l.leader.ID()))
+	})
+}
+
+// While all calls are slow, as under overload, they cause no heartbeats either. A call that hangs meanwhile still ends when its node is silent.
+func TestSlowCallsNeedNoHeartbeats(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newLargeCluster(t)
+		for i := range 40 {
+			_, err := l.stranger.Call(t.Context(), "slow", "k", nil)
+			require.NoError(t, err)
+			require.False(t, i >= 30 && l.stranger.Host().HearsFrom(l.leader.ID()), "call %d", i)
+		}
+		l.Network().Cut(l.stranger.ID(), l.leader.ID())
+		l.Network().Cut(l.leader.ID(), l.stranger.ID())
+		ctx := within(t, 4*time.Second)
+		_, err := l.stranger.Call(ctx, "hang", "k", nil)
+		require.Error(t, err)
+		require.NoError(t, ctx.Err())
 	})
 }
 

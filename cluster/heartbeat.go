@@ -156,9 +156,11 @@ func (n *Node) sendHeartbeats() {
 		default:
 			continue // too many heartbeats without a reply
 		}
+		n.pacer.awaited.Store(uint64(to))
 		n.background.Go(func() {
 			beat.lag, beat.loads = lag, n.loadMeter.nextFrame(to)
 			n.sendHeartbeat(n.ctx, to, beat)
+			n.pacer.awaited.CompareAndSwap(uint64(to), 0)
 			<-inFlight
 		})
 	}
@@ -191,7 +193,7 @@ func (n *Node) sendHeartbeat(ctx context.Context, to consensus.NodeID, beat hear
 	if to == n.id.Node {
 		reply = n.monitor.receive(to, beat)
 	} else {
-		short, cancel := context.WithTimeout(ctx, max(2*n.o.Interval, attemptTimeout/2))
+		short, cancel := context.WithTimeout(ctx, max(2*n.o.Interval, attemptTimeout/2, min(beat.pause, attemptTimeout)))
 		defer cancel()
 		data, err := n.net.Call(short, to, serviceHeartbeat, beat.encode())
 		if err == nil {

@@ -20,8 +20,8 @@ import (
 //   - Loads. A change of a replica or of its role is reported at once. Rates are averages, and wait.
 //   - The age of the view. A caller that needs a recent one asks for it: see ConfirmView.
 
-// heartbeatsPerInterval is how many heartbeats the leader of a large cluster receives in an interval.
-const heartbeatsPerInterval = 4
+// heartbeatsPerInterval is how many heartbeats the leader of a large cluster receives in an interval: as many as among three nodes.
+const heartbeatsPerInterval = 2
 
 // heartbeatPause returns by how much the time between two heartbeats may exceed the interval. Several fit into the time after which a node
 // is declared dead, and two into a load window.
@@ -40,6 +40,8 @@ type heartbeatPacer struct {
 	confirmedBy atomic.Uint64
 	// hadLink says that a heartbeat was confirmed since the last lost one. One whose caller has given up is neither.
 	hadLink atomic.Bool
+	// awaited is the node whose reply to the latest regular heartbeat is outstanding, 0 if none is.
+	awaited atomic.Uint64
 
 	// Only for sendHeartbeats.
 	due    time.Time // of the next heartbeat at the latest
@@ -58,6 +60,8 @@ func (n *Node) nextHeartbeat(to consensus.NodeID, now time.Time) (heartbeat, boo
 	self, known := state.Node(n.id.Node)
 	switch {
 	case !now.Before(p.due), to == n.id.Node:
+	case p.awaited.Load() == uint64(to): // further heartbeats of all nodes would keep a slow leader slow
+		return beat, false
 	case p.confirmedBy.Load() != uint64(to): // the last heartbeat may be lost, so the leader may know of no pause
 	case !known || self.Condition != meta.Live: // it is being probed
 	case len(beat.latePeers) > 0, n.loadMeter.hasNewRoles():

@@ -15,7 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
-// pausingInterval is the interval of a pausingCluster. With 24 nodes a heartbeat comes every 3 s.
+// pausingInterval is the interval of a pausingCluster. With 12 nodes a heartbeat comes every 3 s.
 const pausingInterval = 500 * time.Millisecond
 
 // pausingCluster returns an idle cluster whose options permit long pauses. Node 1 leads the meta group.
@@ -103,7 +103,7 @@ func TestFailureDuringPause(t *testing.T) {
 	const period = 3 * time.Second
 	timeToSuspect := func(hasPeers bool) (took time.Duration) {
 		synctest.Test(t, func(t *testing.T) {
-			l := pausingCluster(t, 24, meta.Format)
+			l := pausingCluster(t, 12, meta.Format)
 			others := nodesOutsideMetaGroup(l)
 			if hasPeers {
 				on := []consensus.NodeID{others[0].ID(), others[1].ID(), others[2].ID()}
@@ -133,7 +133,7 @@ func TestFailureDuringPause(t *testing.T) {
 // A new leader of the meta group has not heard of the pauses. It probes no node for them.
 func TestNewLeaderExpectsPauses(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		l := pausingCluster(t, 24, meta.Format)
+		l := pausingCluster(t, 12, meta.Format)
 		require.Zero(t, callsDuring(l, func() {
 			awaitPause(t, nodesOutsideMetaGroup(l)[0])
 			moveMetaLeaderAway(t, l)
@@ -144,7 +144,7 @@ func TestNewLeaderExpectsPauses(t *testing.T) {
 
 func TestViewIsConfirmedOnDemand(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		l := pausingCluster(t, 24, meta.Format)
+		l := pausingCluster(t, 12, meta.Format)
 		n := nodesOutsideMetaGroup(l)[0]
 		ageAfterConfirmation := func() time.Duration {
 			n.ConfirmView(within(t, time.Second), 100*time.Millisecond)
@@ -173,7 +173,7 @@ func TestLongWatchEndsWithItsLink(t *testing.T) {
 	t.Parallel()
 	for name, confirms := range map[string]bool{"idle": false, "after a confirmation has given up": true} {
 		virtualtime.Run(t, name, func(t *testing.T) {
-			l := pausingCluster(t, 24, meta.Format)
+			l := pausingCluster(t, 12, meta.Format)
 			n := nodesOutsideMetaGroup(l)[0]
 			learnOfShard := func(request uint64, span meta.Span) {
 				created, err := l.Node(1).Propose(within(t, time.Minute), &meta.Create{Request: request, Span: span, Want: 1, Nodes: []consensus.NodeID{1}})
