@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
@@ -81,6 +82,33 @@ func TestLeasesDoNotBurdenTheCatalog(t *testing.T) {
 	small := busiest(4, meta.Format)
 	require.LessOrEqual(t, busiest(16, meta.Format), small)
 	require.Greater(t, busiest(8, meta.FormatLeaseRelay-1), 2*small, "earlier releases do not relay")
+}
+
+// Statements that find the lease expired read the catalog once between them.
+func TestStatementsShareRenewal(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := &leasingCluster{testCluster: bootWith(t, 3, 1, func(*cluster.Options) {})}
+		play(t, w.Engines[0].Session(), []step{{"create table t (k int primary key)", nil}})
+		leader, _ := w.Nodes()[0].LeaderOf(catalog.Home)
+		for range 10 {
+			s := w.Engines[int(leader)%3].Session()
+			play(t, s, []step{{"set default_transaction_isolation = 'repeatable read'", nil}, {"select * from t", nil}})
+			w.sessions = append(w.sessions, s)
+		}
+		time.Sleep(700 * time.Millisecond) // beyond the lease
+		scans := w.servedDuring(func() {
+			var statements sync.WaitGroup
+			for _, s := range w.sessions {
+				statements.Go(func() {
+					_, err := s.Run(t.Context(), "select * from t where k = 1")
+					assert.NoError(t, err)
+				})
+				time.Sleep(time.Microsecond)
+			}
+			statements.Wait()
+		}, "txn.scan")
+		require.Equal(t, 1, slices.Max(scans))
+	})
 }
 
 // The children of a failed node ask its parent, and do not read the catalog.

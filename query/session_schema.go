@@ -74,6 +74,7 @@ func (s *Session) schemaFor(ctx context.Context, tx *txn.Tx) (*catalog.Schema, e
 
 // schemaWithLease is schemaFor that also begins a lease of the schema, and reads the gates of table locks.
 func (s *Session) schemaWithLease(ctx context.Context, tx *txn.Tx) (*catalog.Schema, error) {
+	defer s.db.EndRenewal(s.db.BeginRenewal(tx))
 	for {
 		committed, err := s.db.SchemaFor(ctx, tx)
 		at := tx.At()

@@ -91,7 +91,11 @@ func (st *statement) compileAtSnapshot(ctx context.Context, tx *txn.Tx) (p *comp
 		p, err = st.compile(ctx, f.schema)
 		return p, schemaSource{schema: f.schema, at: f.plannedAt}, err
 	}
-	if from = st.leasedSchema(tx); from.schema != nil {
+	from = st.leasedSchema(tx)
+	if from.schema == nil && s.db.AwaitRenewal(ctx, tx) {
+		from = st.leasedSchema(tx)
+	}
+	if from.schema != nil {
 		if from.schema, err = s.overlay.Over(from.schema); err == nil {
 			p, err = st.compile(ctx, from.schema)
 		}

@@ -74,4 +74,5 @@ const (
 	FormatLockingViews     = 7 // the query of a view has FOR UPDATE or FOR SHARE; older nodes would take no locks
 	FormatOrderedSequences = 7 // the leaseholder of a sequence hands out its numbers; before, each call is a transaction
 	FormatQueryForms       = 7 // a definition has SQL that older nodes cannot bind, such as a row with ALL, or a volatile WITH query that is read twice
+	FormatLargeClusters    = 7 // among more than eight nodes, schema leases are longer and the records of commits are removed later
 )

@@ -48,7 +48,7 @@
 //	    statistics/ID     of a table; census is their epoch, and census/... says which tables each epoch has changed
 //	form/ID, form/ID/2    written when a table changes; transactions hold one for the tables that they use
 //	remnant/...           dropped tables and indexes of all databases whose rows have yet to be removed
-//	advisory/...          advisory locks and notifications of all databases
+//	advisory/...          advisory locks and notifications of all databases, and [LongLeasesKey]
 //	C/version             number of changes of the directory, and the policy for unknown database names
 //	C/database/NAME       a database
 //	C/ids, C/owner/ID     the next free block of IDs, and the owner of each block

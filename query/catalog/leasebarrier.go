@@ -20,6 +20,10 @@ type LeaseBarrier struct {
 	At hlc.Timestamp
 }
 
+// LongLeasesKey has a value from the timestamp on at which the leases of all databases may be long. It is among the advisory keys, which a
+// restore neither removes nor copies.
+const LongLeasesKey = Home + advisoryKeys + "long-leases"
+
 // Close writes a LeaseBarrier to the catalog of the first database: see Root.Close.
 func Close(tx *txn.Tx, at hlc.Timestamp) (LeaseBarrier, error) { return First.Close(tx, at) }
 

@@ -86,6 +86,36 @@ func TestFailedChangeReopensCatalog(t *testing.T) {
 	})
 }
 
+// In a large cluster a lease is long. A change that cannot revoke it waits for its end, also on a node that has never had such a lease.
+func TestChangeOutwaitsLongLease(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		local, nodes := testnodes.StartRunners(t, 9, nil)
+		nodes[0].CreateTable(t, "create table t (k int primary key)")
+		holder := nodes[1] // it ignores announcements
+		isLeased := func() bool {
+			tx, err := holder.Client.Begin(t.Context(), txn.TxOptions{Level: txn.Snapshot, Set: true, ReadOnly: true})
+			require.NoError(t, err)
+			defer tx.Rollback(t.Context())
+			return holder.Database.ExactSchema(tx) != nil
+		}
+		tx, _ := read(t, holder)
+		tx.Rollback(t.Context())
+		for range 5 {
+			time.Sleep(time.Second)
+			holder.Database.RenewByRelay(t.Context())
+		}
+		time.Sleep(time.Second)
+		require.True(t, isLeased(), "the lease is short")
+
+		local.Crash(9)
+		err := catalogcache.New(nodes[0].Runner).WithClosedCatalog(t.Context(), catalog.First, catalog.First.Subject(), func(*catalog.LeaseBarrier) error {
+			require.False(t, isLeased())
+			return nil
+		})
+		require.NoError(t, err)
+	})
+}
+
 // A strict transaction reads the schema just before a change commits, and looks for barriers just after.
 func TestNoLeaseAfterReadTimestampPassesChange(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

@@ -302,14 +302,8 @@ func (c *Cluster) endLeases(ctx context.Context, subject string) error {
 		at := tx.At()
 		tx.Rollback(ctx)
 		if due == 0 {
-			due = at.Add(c.runner.Client.MaxUncertainty() + leaseSlack)
-			short, cancel := context.WithTimeout(ctx, due.Sub(at))
-			until, err := c.runner.Client.AnnounceSubject(short, subject, at)
-			if cancel(); until == InUse {
-				return ErrInUse
-			}
-			if err == nil {
-				due = max(at, until)
+			if due, err = c.revokeLeases(ctx, subject, at); err != nil {
+				return err
 			}
 			continue
 		}
@@ -326,6 +320,23 @@ func (c *Cluster) endLeases(ctx context.Context, subject string) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// revokeLeases asks all nodes to give up their leases of a subject, whose lease barrier is below at. It returns the timestamp up to which
+// statements may still use one.
+func (c *Cluster) revokeLeases(ctx context.Context, subject string, at hlc.Timestamp) (hlc.Timestamp, error) {
+	short, cancel := context.WithTimeout(ctx, c.leaseLength())
+	defer cancel()
+	switch until, err := c.runner.Client.AnnounceSubject(short, subject, at); {
+	case until == InUse:
+		return 0, ErrInUse
+	case err == nil:
+		return max(at, until), nil
+	case ctx.Err() != nil:
+		return 0, ctx.Err()
+	}
+	length, err := c.longestLease(ctx)
+	return at.Add(length), runner.ErrOfPreparation(ctx, err)
 }
 
 // keptChanges is how many versions of the schema the log of changes has at least.

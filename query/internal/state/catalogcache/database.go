@@ -39,7 +39,8 @@ type Database struct {
 	past     atomicptr.Pointer[catalog.Schema]
 	schemaMu sync.Mutex
 	leases   leases[*catalog.Schema]
-	trimmed  atomic.Uint64 // the version at the last TrimChanges
+	renewal  atomicptr.Pointer[Renewal] // nil if none runs
+	trimmed  atomic.Uint64              // the version at the last TrimChanges
 	// latestStatistics holds the latest statistics. statisticsDue is when to look for newer ones, in nanoseconds of the wall clock.
 	latestStatistics atomicptr.Pointer[catalog.AllStatistics]
 	statisticsPause  atomic.Int64 // see completeStatistics; in Unix nanoseconds
@@ -229,7 +230,7 @@ func (d *Database) RenewLease(ctx context.Context, tx *txn.Tx, s *catalog.Schema
 		return nil
 	}
 	d.cluster.noteNeed(&d.leases.usage, tx)
-	return renewLease(ctx, &d.leases, d.runner, tx, d.root, s, &d.Locks.Gates)
+	return renewLease(ctx, &d.leases, d.cluster, tx, d.root, s, &d.Locks.Gates)
 }
 
 // Refresh reloads the schema and ends the node's lease of it, so that a session sees its own change of

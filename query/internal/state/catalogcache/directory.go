@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -26,12 +27,14 @@ type Cluster struct {
 	roles       roleCache
 	relay       relay
 	leaseNeeded chan struct{} // wakes KeepLeases
+	// longLeasesFrom is the timestamp of catalog.LongLeasesKey, 0 until the node has read one.
+	longLeasesFrom atomic.Uint64
 }
 
 // New returns an empty cache, which answers the calls of other nodes.
 func New(r *runner.Runner) *Cluster {
 	c := &Cluster{runner: r, leaseNeeded: make(chan struct{}, 1), relay: relay{databases: map[uint32]*relayedDatabase{}}}
-	c.relay.usableFrom = time.Now().Add(leaseLength(r))
+	c.relay.started = time.Now()
 	r.Client.OnCall(relayTopic, c.serveObservation)
 	return c
 }
@@ -67,7 +70,7 @@ func (c *Cluster) directoryIn(ctx context.Context, tx *txn.Tx) (dir *catalog.Dir
 		if dir, err = c.loadDirectory(ctx, tx); err != nil || dir.Version == 0 {
 			return err
 		}
-		return renewLease(ctx, &c.directories, c.runner, tx, catalog.Cluster, dir, nil)
+		return renewLease(ctx, &c.directories, c, tx, catalog.Cluster, dir, nil)
 	})
 	return dir, err
 }

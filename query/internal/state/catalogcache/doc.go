@@ -3,7 +3,7 @@
 // [Cluster] caches the database list and the roles. [Database] caches the schema and the statistics of one database. Each kind has its own
 // rule:
 //
-//	schema, directory  valid under a lease, which a change ends on all nodes before it commits (lease.go, change.go, relay.go)
+//	schema, directory  valid under a lease, which a change ends on all nodes before it commits (lease*.go, change.go, relay.go)
 //	roles              reloaded after a change is announced, and at least every 3 s (roles.go)
 //	statistics         reloaded every 10 s; old ones only cost performance (statistics.go)
 //

@@ -41,8 +41,6 @@ func (c *Cluster) KeepLeases(ctx context.Context, open func() []*Database) {
 	}
 }
 
-func (c *Cluster) renewalInterval() time.Duration { return leaseLength(c.runner) / 2 }
-
 // renewalOptions are not strict: that would wait for commits in the uncertainty interval. A lease is as valid at an earlier timestamp.
 var renewalOptions = txn.TxOptions{Level: txn.Serializable, Set: true, ReadOnly: true, Background: true}
 
@@ -64,7 +62,7 @@ func (u *usage) isRecent(now time.Time) bool {
 
 // renewUsed renews once, and reports whether anything is in use. It ignores errors: a statement meets them again, and can report them.
 func (c *Cluster) renewUsed(ctx context.Context, open []*Database, interval time.Duration) (isInUse bool) {
-	ctx, cancel := context.WithTimeout(ctx, leaseLength(c.runner)+time.Second)
+	ctx, cancel := context.WithTimeout(ctx, c.leaseLength()+time.Second)
 	defer cancel()
 	now, hasDirectory := c.runner.Client.ClusterTime(), false
 	for _, d := range open {
@@ -86,7 +84,7 @@ func (c *Cluster) renewUsed(ctx context.Context, open []*Database, interval time
 		}
 	}
 	if isInUse {
-		_, _ = c.rolesWithin(ctx, rolesAge-interval)
+		_, _ = c.rolesWithin(ctx, c.rolesDue()-interval)
 	}
 	return isInUse
 }
@@ -97,7 +95,7 @@ func (c *Cluster) renewSchema(ctx context.Context, d *Database) {
 		if err != nil || s == d.empty {
 			return err
 		}
-		return extendLease(ctx, &d.leases, c.runner, tx, d.Root(), s, &d.Locks.Gates)
+		return extendLease(ctx, &d.leases, c, tx, d.Root(), s, &d.Locks.Gates)
 	})
 }
 
@@ -107,6 +105,6 @@ func (c *Cluster) renewDirectory(ctx context.Context) {
 		if err != nil || dir.Version == 0 {
 			return err
 		}
-		return extendLease(ctx, &c.directories, c.runner, tx, catalog.Cluster, dir, nil)
+		return extendLease(ctx, &c.directories, c, tx, catalog.Cluster, dir, nil)
 	})
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/state/tablelock"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -52,12 +51,8 @@ type usage struct {
 	horizon, needed atomic.Uint64
 }
 
-const (
-	// leaseSlack is how long a lease lasts beyond txn.Client.MaxUncertainty.
-	leaseSlack = 25 * time.Millisecond
-	// maxBarrierAge is the age at which a lease barrier is ignored, because its session has failed.
-	maxBarrierAge = time.Minute
-)
+// maxBarrierAge is the age at which a lease barrier is ignored, because its session has failed.
+const maxBarrierAge = time.Minute
 
 // covering returns the lease if it is valid for all timestamps that a transaction can see, and nil
 // otherwise. It raises s.horizon to the transaction's horizon, so that a schema change commits above its reads.
@@ -104,8 +99,8 @@ func giveUpLease[T comparable](s *leases[T], at hlc.Timestamp) (until hlc.Timest
 
 // beginLease begins a lease on content, which the catalog had at a timestamp without a lease barrier. It does nothing if the catalog may
 // have been closed since, or if the current lease is as recent.
-func beginLease[T comparable](s *leases[T], r *runner.Runner, content T, at hlc.Timestamp) {
-	next := &lease[T]{content, at, at.Add(leaseLength(r)), at, r.SupportsFormat(meta.FormatExactLeases)}
+func beginLease[T comparable](s *leases[T], c *Cluster, content T, at hlc.Timestamp) {
+	next := &lease[T]{content, at, at.Add(c.leaseLengthAt(at)), at, c.runner.SupportsFormat(meta.FormatExactLeases)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch l := atomicptr.Load(&s.latest); {
@@ -117,20 +112,18 @@ func beginLease[T comparable](s *leases[T], r *runner.Runner, content T, at hlc.
 	atomicptr.Store(&s.latest, next)
 }
 
-func leaseLength(r *runner.Runner) time.Duration { return r.Client.MaxUncertainty() + leaseSlack }
-
 // renewLease is extendLease, unless the current lease is good enough for tx.
-func renewLease[T comparable](ctx context.Context, s *leases[T], r *runner.Runner, tx *txn.Tx, root *catalog.Root, content T, gates *tablelock.Gates) error {
+func renewLease[T comparable](ctx context.Context, s *leases[T], c *Cluster, tx *txn.Tx, root *catalog.Root, content T, gates *tablelock.Gates) error {
 	if l := atomicptr.Load(&s.latest); l != nil && l.value == content && l.until >= tx.Horizon().Add(leaseSlack/2) {
 		return nil
 	}
-	return extendLease(ctx, s, r, tx, root, content, gates)
+	return extendLease(ctx, s, c, tx, root, content, gates)
 }
 
 // extendLease begins a lease on content, the catalog below a root as tx has read it, unless a change is under way. It removes the lease
 // barriers that failed sessions have left. gates receives the gates of table locks, unless it is nil.
-func extendLease[T comparable](ctx context.Context, s *leases[T], r *runner.Runner, tx *txn.Tx, root *catalog.Root, content T, gates *tablelock.Gates) error {
-	if l := atomicptr.Load(&s.latest); l != nil && l.until >= tx.At().Add(leaseLength(r)) {
+func extendLease[T comparable](ctx context.Context, s *leases[T], c *Cluster, tx *txn.Tx, root *catalog.Root, content T, gates *tablelock.Gates) error {
+	if l := atomicptr.Load(&s.latest); l != nil && l.until >= tx.At().Add(c.leaseLengthAt(tx.At())) {
 		return nil
 	}
 	read := tx.At()
@@ -142,16 +135,16 @@ func extendLease[T comparable](ctx context.Context, s *leases[T], r *runner.Runn
 		return err
 	}
 	if len(list) == 0 {
-		beginLease(s, r, content, read)
+		beginLease(s, c, content, read)
 		return nil
 	}
-	for _, c := range list {
-		if tx.At().Sub(c.At) < maxBarrierAge {
+	for _, barrier := range list {
+		if tx.At().Sub(barrier.At) < maxBarrierAge {
 			continue
 		}
 		short, cancel := context.WithTimeout(ctx, time.Second)
-		_ = r.Run(short, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) error {
-			_, err := c.Remove(short, tx)
+		_ = c.runner.Run(short, txn.TxOptions{Level: txn.Serializable, Set: true}, func(tx *txn.Tx) error {
+			_, err := barrier.Remove(short, tx)
 			return err
 		}) // the next statement tries again; this one works without a lease
 		cancel()

@@ -74,7 +74,7 @@ func decodeObservation(b []byte) (*observation, error) {
 
 // A relay has a node's latest observations.
 type relay struct {
-	usableFrom time.Time // an earlier observation may precede an announcement from before the node's start
+	started time.Time // an observation within a lease of that may precede an announcement from before the node's start
 
 	mu           sync.Mutex
 	databases    map[uint32]*relayedDatabase      // guarded by mu; by ID
@@ -88,6 +88,7 @@ type relay struct {
 type relayedDatabase struct {
 	token  chan struct{} // holds a token during the request
 	latest *observation  // guarded by token
+	gotAt  time.Time     // guarded by token; when latest arrived
 	usedAt time.Time     // guarded by relay.mu
 }
 
@@ -140,10 +141,10 @@ func (c *Cluster) NoteAnnouncement(at hlc.Timestamp) {
 	c.relay.announced = max(c.relay.announced, at)
 }
 
-func (r *relay) isOutdated(o *observation) bool {
+func (r *relay) isOutdated(o *observation, leaseLength time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return o.at <= r.announced || o.made.Before(r.usableFrom)
+	return o.at <= r.announced || o.made.Sub(r.started) < leaseLength
 }
 
 // relays reports whether there are other nodes, and all know the topic.
@@ -196,10 +197,13 @@ func (c *Cluster) observe(ctx context.Context, id uint32) (o *observation, err e
 		return nil, context.Cause(ctx)
 	}
 	defer func() { <-state.token }()
-	// A lease from an older one might not last until the next renewal.
-	if last := state.latest; last != nil && time.Since(last.made) < c.renewalInterval()/4 {
+	// A lease from an older one might not last until the next renewal. The age counts from its arrival: after a slow request, each caller
+	// that has waited for it would otherwise repeat it.
+	if last := state.latest; last != nil && time.Since(state.gotAt) < c.renewalInterval()/4 {
 		return last, nil
 	}
+	defer func() { state.gotAt = time.Now() }()
+	c.switchToLongLeases(ctx)
 	if node, asLeaseholder := c.upstream(); node != 0 && !c.relay.isPaused() {
 		if state.latest, err = c.requestObservation(ctx, node, id, asLeaseholder); err == nil {
 			c.relay.noteAnswer()
@@ -217,7 +221,7 @@ func (c *Cluster) observe(ctx context.Context, id uint32) (o *observation, err e
 // requestObservation asks another node. The request is the ID of the database, and whether that node is asked as the leaseholder. The
 // answer is empty if the catalog has a lease barrier.
 func (c *Cluster) requestObservation(ctx context.Context, node txn.NodeID, id uint32, asLeaseholder bool) (*observation, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.renewalInterval()/2) // the last lease then still covers a read of the catalog
+	ctx, cancel := context.WithTimeout(ctx, (c.leaseLength()-c.renewalInterval())/2) // the last lease then still covers a read of the catalog
 	defer cancel()
 	answers, err := c.runner.Client.CallNode(ctx, node, relayTopic, codec.AppendBool(binary.AppendUvarint(nil, uint64(id)), asLeaseholder))
 	switch {
@@ -242,7 +246,7 @@ func (c *Cluster) serveObservation(ctx context.Context, request []byte) ([]byte,
 	if leader, _ := c.runner.Node.LeaderOf(catalog.Home); asLeaseholder && leader != c.runner.Node.ID() {
 		return nil, fmt.Errorf("query: node %d does not lead the catalog", c.runner.Node.ID())
 	}
-	ctx, cancel := context.WithTimeout(ctx, leaseLength(c.runner))
+	ctx, cancel := context.WithTimeout(ctx, c.leaseLength())
 	defer cancel()
 	o, err := c.observe(ctx, uint32(id))
 	if o == nil {
@@ -305,17 +309,18 @@ func (c *Cluster) renewByRelay(ctx context.Context, d *Database) (schema, direct
 		return false, false
 	}
 	o, _ := c.observe(ctx, root.ID()) // the caller meets the error again
-	if o == nil || c.relay.isOutdated(o) {
+	if o == nil || c.relay.isOutdated(o, c.leaseLengthAt(o.at)) {
 		return false, false
 	}
-	// The age of an observation lacks the time that the answers took, which this call has waited for.
-	c.confirmRoles(o.rolesVersion, o.made.Add(-time.Since(began)))
+	// The age of an observation lacks the time that the answers took, which this call has waited for. If it has not, the timestamp shows it.
+	age := max(time.Since(o.made)+time.Since(began), c.runner.Client.ClusterTime().Sub(o.at.Time()))
+	c.confirmRoles(o.rolesVersion, time.Now().Add(-age))
 	if dir := c.LastDirectory(); dir != nil && dir.Version == o.directoryVersion { // a cached list has a version above 0
-		beginLease(&c.directories, c.runner, dir, o.at)
+		beginLease(&c.directories, c, dir, o.at)
 		directory = true
 	}
 	if s := d.SchemaOfVersion(o.version); s != nil && d.Locks.Gates.Observe(o.gates, o.at) == nil {
-		beginLease(&d.leases, c.runner, s, o.at)
+		beginLease(&d.leases, c, s, o.at)
 		schema = true
 	}
 	return schema, directory

@@ -15,9 +15,10 @@ import (
 // them before it returns. A node also reloads them every rolesAge, and uses none that are older than maxRolesAge. So a change that has
 // not reached a node waits for maxRolesAge.
 const (
-	rolesAge            = time.Second
-	maxRolesAge         = 3 * time.Second
-	rolesRefreshTimeout = time.Second // for a read that is not urgent
+	rolesAge               = time.Second
+	rolesAgeWithLongLeases = 2500 * time.Millisecond
+	maxRolesAge            = 3 * time.Second
+	rolesRefreshTimeout    = time.Second // for a read that is not urgent
 )
 
 // A roleCache holds the latest roles that the node knows.
@@ -36,7 +37,15 @@ type knownRoles struct {
 
 // CurrentRoles returns the roles of the cluster from the cache. It reloads them if they have changed or are too old.
 func (c *Cluster) CurrentRoles(ctx context.Context) (*catalog.Roles, error) {
-	return c.rolesWithin(ctx, rolesAge)
+	return c.rolesWithin(ctx, c.rolesDue())
+}
+
+// rolesDue returns the age from which the roles are reloaded. Before that the renewals of leases should have confirmed them.
+func (c *Cluster) rolesDue() time.Duration {
+	if c.hasLongLeases() {
+		return rolesAgeWithLongLeases
+	}
+	return rolesAge
 }
 
 // rolesWithin is CurrentRoles that tries to reload them from some age on.
