@@ -79,6 +79,32 @@ func TestSlowestClockIsGossiped(t *testing.T) {
 	})
 }
 
+// Where round trips are slow, a node reads as few clocks as in a cluster of three. Its floors then allow for a drift that it has not seen yet.
+func TestSparseSampleAllowsForDrift(t *testing.T) {
+	slowtest.Mark(t)
+	virtualtime.Test(t, func(t *testing.T) {
+		c := clocks{queueing: 5 * time.Millisecond} // before the reading, so the floors have no slack
+		w := c.boot(t, sampledNodes, 0)
+		readings := func() (sum uint64) {
+			for _, n := range w.Nodes() {
+				sum += n.ServedCalls()["txn.clock"]
+			}
+			return sum
+		}
+		time.Sleep(3 * time.Second)                      // until the nodes have met
+		const seconds, drift = 10, 40 * time.Microsecond // more would be a step
+		before := readings()
+		for i := range time.Duration(seconds) {
+			c.set(1, -drift*(i+1))
+			time.Sleep(time.Second) // one comparison of clocks for each step
+			for node, p := range w.parts[1:sampledNodes] {
+				require.GreaterOrEqual(t, p.PeerLag(), drift*(i+1), "node %d", node+2)
+			}
+		}
+		require.LessOrEqual(t, readings()-before, uint64(sampledNodes*2*(seconds+1)))
+	})
+}
+
 // A minority whose clocks drift away together is fenced, although each sample has only a few of the other clocks.
 func TestDriftingMinorityIsFenced(t *testing.T) {
 	slowtest.Mark(t)

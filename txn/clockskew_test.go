@@ -34,6 +34,7 @@ type clocks struct {
 	muted  [cluster.MaxLocal]atomic.Bool // the same for single nodes
 
 	deadAfter time.Duration // of the world that boot starts; 0 for the default
+	queueing  time.Duration // of each request for the time
 }
 
 func (c *clocks) set(node int, d time.Duration) { c.at[node-1].Store(int64(d)) }
@@ -45,6 +46,7 @@ func (c *clocks) joined(node int, o *cluster.Options) {
 		if c.silent.Load() || c.muted[node-1].Load() {
 			return nil, errors.New("silent")
 		}
+		time.Sleep(c.queueing)
 		return inner(ctx, from, b)
 	}
 }

@@ -30,6 +30,9 @@ const (
 	floorDrift = 10_000
 	// maxAnnounced bounds the peers to which a commit announces its timestamp, so that its cost does not grow with the cluster.
 	maxAnnounced = maxNodesWithoutPause - 1
+	// toleratedLag is the wait that a commit in a large cluster accepts without an announcement. Synchronized clocks differ by less.
+	// Otherwise the slowest nodes would serve a call for each commit of all others.
+	toleratedLag = 8 * time.Millisecond
 )
 
 // A floor is a lower bound of a peer's cluster time. The zero floor is unknown.
@@ -38,6 +41,8 @@ type floor struct {
 	time  time.Time     // at asOf
 	width time.Duration // the clock is at most that much later
 	decay time.Duration // by how much the decay of its shift can still slow the clock
+	// allowance is the drift since asOf by which time is lowered already.
+	allowance time.Duration
 
 	isServing bool // by the peer's report
 }
@@ -54,8 +59,18 @@ func (f floor) carriedTo(mono time.Duration) floor {
 	if f.time.IsZero() || elapsed <= 0 {
 		return f
 	}
-	drift := elapsed / floorDrift
-	return floor{mono, f.at(mono).Add(-drift), f.width + 2*drift, max(0, f.decay-elapsed/shiftDecay), f.isServing}
+	drift := max(0, elapsed/floorDrift-f.allowance)
+	return floor{asOf: mono, time: f.at(mono).Add(-drift), width: f.width + 2*drift, decay: max(0, f.decay-elapsed/shiftDecay), isServing: f.isServing}
+}
+
+// lessDrift returns the floor, less the drift that is possible between two monotonic times and after its reading.
+func (f floor) lessDrift(from, to time.Duration) floor {
+	if drift := (to - max(from, f.asOf)) / floorDrift; drift > 0 && !f.time.IsZero() {
+		f.time = f.time.Add(-drift)
+		f.width += 2 * drift
+		f.allowance += drift
+	}
+	return f
 }
 
 // with returns the better of the floor and a new reading. A reading that contradicts the floor replaces it.
@@ -168,8 +183,12 @@ func (k *Monitor) awaitFloors(ctx context.Context, ts hlc.Timestamp, floors []pe
 	// An announcement must halve the wait, and save more than its own round trip: a peer may only seem slow because it is far away.
 	var wait time.Duration
 	var slow []peerFloor
+	var tolerated time.Duration
+	if len(floors) > maxAnnounced {
+		tolerated = toleratedLag
+	}
 	for i, f := range slices.Backward(floors) {
-		if left := k.timeUntil(beyond, f.floor); i < maxAnnounced && left > 2*wait && left > f.width {
+		if left := k.timeUntil(beyond, f.floor); i < maxAnnounced && left > max(2*wait, f.width, tolerated) {
 			slow = append(slow, f)
 		} else {
 			wait = max(wait, left)

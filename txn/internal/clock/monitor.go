@@ -82,6 +82,7 @@ type Monitor struct {
 	suspectedAt time.Time       // since when suspicion is set
 	fenced      bool            // whether the log says that the node is fenced
 	nextSampled uint64          // rotates the sample of peers
+	comparedAt  time.Duration   // monotonic time at the end of the last comparison
 	nextTarget  int             // rotates the targets of leadership transfers
 }
 
@@ -196,7 +197,8 @@ func (k *Monitor) compareClocks() (decided bool) {
 		peers := k.peers()
 		set := k.dropStaleReadings(peers)
 		k.renewMembership(set)
-		sampled := !set && len(k.unawarePeers()) == 0 && k.maySample(peers) && k.measureSample(peers)
+		isSparse := k.maySampleSparsely(peers)
+		sampled := !set && len(k.unawarePeers()) == 0 && k.maySample(peers) && k.measureSample(peers, isSparse)
 		if !sampled {
 			k.measureOffsets(peers, nil)
 		}
@@ -207,7 +209,7 @@ func (k *Monitor) compareClocks() (decided bool) {
 		times, walls := k.judgeClocks(peers)
 		if k.host.Context.Err() == nil && k.gate.count() == k.changes {
 			atomicptr.Store(&k.verdict, &walls)
-			k.endComparison(peers, sampled)
+			k.endComparison(peers, sampled, isSparse)
 			wasFenced := k.IsFenced()
 			if wasFenced { // peers ignore a clock that they have seen fenced
 				k.markAllUnaware()

@@ -168,7 +168,11 @@ func (k *Monitor) addReading(peer uint64, t hlc.RoundTrip, report clockReport, s
 // measureOffsets reads the clock of each peer, and records its offset, its floor and the round-trip time. slowest is nil, or has an element
 // for each peer, which gets the peer's slowest peer.
 func (k *Monitor) measureOffsets(peers, slowest []uint64) {
-	ctx, cancel := context.WithTimeout(k.host.Context, compareTimeout)
+	timeout := compareTimeout
+	if k.IsClusterLarge() { // under overload each timeout would cost another call, and start heartbeats with that peer
+		timeout = min(max(timeout, 4*k.RoundTrip()), compareInterval)
+	}
+	ctx, cancel := context.WithTimeout(k.host.Context, timeout)
 	defer cancel()
 	var work sync.WaitGroup
 	slots := make(chan struct{}, maxConcurrentMeasurements)
@@ -193,8 +197,8 @@ func (k *Monitor) measureOffsets(peers, slowest []uint64) {
 				}
 				return
 			}
-			k.roundTrips.record(peer, received-sent)
-			k.noteReading(peer, sent, floor{received, shown, received - sent, max(0, report.shift.size), report.serving})
+			k.roundTrips.recordReading(peer, received-sent)
+			k.noteReading(peer, sent, floor{asOf: received, time: shown, width: received - sent, decay: max(0, report.shift.size), isServing: report.serving})
 			k.addReading(peer, t, report, seen)
 		})
 	}

@@ -2,6 +2,7 @@ package clock
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,6 +25,9 @@ type roundTrips struct {
 	mu        sync.Mutex
 	byNode    map[uint64]time.Duration // guarded by mu; by node
 	measuring map[uint64]bool          // guarded by mu; nodes with a running measurement
+	// latest has the durations of the latest answered readings of any clocks, and next the index of the oldest. Both are guarded by mu.
+	latest [8]time.Duration
+	next   int
 }
 
 func (t *roundTrips) init() { t.byNode, t.measuring = map[uint64]time.Duration{}, map[uint64]bool{} }
@@ -43,6 +47,25 @@ func (t *roundTrips) record(node uint64, took time.Duration) {
 	t.byNode[node] = max(took, t.byNode[node]*7/8)
 }
 
+// recordReading is record for a reading of a clock, which also counts for RoundTrip.
+func (t *roundTrips) recordReading(node uint64, took time.Duration) {
+	t.record(node, took)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.latest[t.next] = took
+	t.next = (t.next + 1) % len(t.latest)
+}
+
+// RoundTrip returns the median of the latest round trips to other nodes. Under overload it includes the time in their queues.
+func (k *Monitor) RoundTrip() time.Duration {
+	t := &k.roundTrips
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	sorted := t.latest
+	slices.Sort(sorted[:])
+	return sorted[(len(sorted)-1)/2]
+}
+
 // measureRoundTrip measures in the background how long a node takes that has not answered in time. If it
 // does not answer within maxStatusTimeout, its timeout returns to the default.
 func (k *Monitor) measureRoundTrip(node uint64) {
@@ -59,7 +82,7 @@ func (k *Monitor) measureRoundTrip(node uint64) {
 		began := time.Now()
 		_, _, err := k.readClock(ctx, consensus.NodeID(node), nil)
 		if err == nil {
-			t.record(node, time.Since(began))
+			t.recordReading(node, time.Since(began))
 		}
 		t.mu.Lock()
 		defer t.mu.Unlock()

@@ -18,11 +18,16 @@ import (
 //     offsets would add up their errors on the way. A clock is only named if it is certainly behind. Among clocks that agree, each node
 //     would otherwise name the one with its most lopsided round trip.
 //
+// A floor is lower than its clock by the trip of the reply, so where round trips are long, as under overload, the gossip can only reveal a drift
+// of many seconds. A node then takes a sparse sample of two clocks in rotation, which costs what a cluster of three does. It does not rely on the
+// gossip meanwhile, but lowers all floors by the possible drift. That delays no commit as long as one rotation adds less than a round trip.
+//
 // A node that is fenced, or that must introduce itself to a peer, always reads all clocks.
 
 const (
 	clockNeighbours = 4
 	rotatingClocks  = 1
+	sparseClocks    = 2
 	// maxRereads bounds the further readings of the lowest floors. One slow round trip would otherwise delay all commits until its
 	// peer is sampled again.
 	maxRereads = 4
@@ -52,17 +57,29 @@ func (k *Monitor) maySample(peers []uint64) bool {
 		atomicptr.Load(&k.suspicion) == nil
 }
 
-// measureSample reads the clocks of a sample of the peers, and those that they name as the slowest. It returns false if
-// the sample has a clock that is far from this node's.
-func (k *Monitor) measureSample(peers []uint64) bool {
-	self := uint64(atomicptr.Load(k.host.Node).ID())
-	sample := NeighboursOf(self, peers)
-	for range rotatingClocks {
-		k.nextSampled++
-		sample = append(sample, peers[(self+k.nextSampled)%uint64(len(peers))])
+// maySampleSparsely reports whether clocks drift by less than a round trip until sparse samples have covered all peers.
+func (k *Monitor) maySampleSparsely(peers []uint64) bool {
+	return k.RoundTrip() > time.Duration(len(peers)/sparseClocks+1)*compareInterval/floorDrift
+}
+
+// nextSample returns the peers of the next sample, sorted. The rotating ones are evenly spaced, so that they are not all in one rack.
+func (k *Monitor) nextSample(peers []uint64, isSparse bool) (sample []uint64) {
+	self, rotating := uint64(atomicptr.Load(k.host.Node).ID()), sparseClocks
+	if !isSparse {
+		sample, rotating = NeighboursOf(self, peers), rotatingClocks
+	}
+	k.nextSampled++
+	for i := range rotating {
+		sample = append(sample, peers[(self+k.nextSampled+uint64(i*len(peers)/rotating))%uint64(len(peers))])
 	}
 	slices.Sort(sample)
-	sample = slices.Compact(sample)
+	return slices.Compact(sample)
+}
+
+// measureSample reads the clocks of a sample of the peers, and those that they name as the slowest. It returns false if
+// the sample has a clock that is far from this node's.
+func (k *Monitor) measureSample(peers []uint64, isSparse bool) bool {
+	sample := k.nextSample(peers, isSparse)
 	named := make([]uint64, len(sample), len(sample)+1)
 	k.measureOffsets(sample, named)
 	if times, walls := k.judgeClocks(sample); times.Far+walls.Far > 0 {
@@ -76,13 +93,17 @@ func (k *Monitor) measureSample(peers []uint64) bool {
 	return true
 }
 
-// doubtfulFloors returns the few live peers whose floors are the lowest, unless they are close to the median.
+// doubtfulFloors returns the few live peers whose floors are the lowest, unless they are close to the median. It omits a clock that is known
+// to lag a little: all nodes would read it each second, and learn nothing.
 func (k *Monitor) doubtfulFloors() (list []uint64) {
+	negligible := max(negligibleLag, k.RoundTrip())
 	k.readingsMu.Lock()
 	defer k.readingsMu.Unlock()
 	floors, mono := k.sortedFloors(), k.clock.mono()
 	for _, f := range floors[:min(len(floors), maxRereads)] {
-		if f.peer.condition.isLive && floors[len(floors)/2].at(mono).Sub(f.at(mono)) > negligibleLag {
+		lag := floors[len(floors)/2].at(mono).Sub(f.at(mono))
+		isKnownToLag := lag <= toleratedLag && f.carriedTo(mono).width < lag/2
+		if f.peer.condition.isLive && lag > negligible && !isKnownToLag {
 			list = append(list, uint64(f.peer.id))
 		}
 	}
@@ -90,13 +111,20 @@ func (k *Monitor) doubtfulFloors() (list []uint64) {
 }
 
 // endComparison finds the slowest clock. After a sample it drops the readings that the next one would not repeat: a single reading
-// with a large error would count for as long as it is recent.
-func (k *Monitor) endComparison(peers []uint64, sampled bool) {
+// with a large error would count for as long as it is recent. After a sparse one it lowers the floors.
+func (k *Monitor) endComparison(peers []uint64, sampled, isSparse bool) {
 	k.readingsMu.Lock()
 	defer k.readingsMu.Unlock()
 	k.findSlowest()
+	last := k.comparedAt
+	k.comparedAt = k.clock.mono()
 	if !sampled {
 		return
+	}
+	if isSparse {
+		for _, p := range k.tracked {
+			p.floor = p.floor.lessDrift(last, k.comparedAt)
+		}
 	}
 	kept := append(NeighboursOf(uint64(atomicptr.Load(k.host.Node).ID()), peers), k.slowest.Load())
 	for _, peer := range peers {
