@@ -2,6 +2,7 @@ package server
 
 import (
 	"sync"
+	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/commit"
@@ -22,8 +23,8 @@ type forgetQueue struct {
 
 // A forgetBatch has the queued transactions of one shard.
 type forgetBatch struct {
-	txns []id.Txn
-	old  bool // the last takeOverdue has seen it
+	txns   []id.Txn
+	rounds int // calls of takeOverdue that have seen it
 }
 
 // add queues a transaction, and reports whether there was room.
@@ -51,15 +52,15 @@ func (q *forgetQueue) take(shard meta.ShardID) []id.Txn {
 	return b.txns
 }
 
-// takeOverdue removes and returns one transaction of each batch that the previous call has seen. Its request carries the others.
-func (q *forgetQueue) takeOverdue() (list []id.Txn) {
+// takeOverdue removes and returns one transaction of each batch that some earlier calls have seen. Its request carries the others.
+func (q *forgetQueue) takeOverdue(rounds int) (list []id.Txn) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for shard, b := range q.shards {
-		if b.old {
+		if b.rounds >= rounds {
 			list, b.txns = append(list, b.txns[0]), b.txns[1:]
 		}
-		b.old = true
+		b.rounds++
 		if q.shards[shard] = b; len(b.txns) == 0 {
 			delete(q.shards, shard)
 		}
@@ -90,10 +91,22 @@ func (p *Participant) AppendForgets(request []byte, key string) []byte {
 	return request
 }
 
-// sendOverdueForgets sends the Forgets that no request has carried for a round of maintenance. They arrive well before
-// minAbandonedAge, when their shards would begin to recover the transactions.
+// maxForgetDelay lets nine in ten Forgets find a request at four commits per second and node, among 100 shards.
+const maxForgetDelay = 30 * time.Second
+
+// forgetDelay returns how much longer a Forget waits for a request in a large cluster, where a node seldom returns to a shard. The record
+// of a commit delays no transaction.
+func (p *Participant) forgetDelay() time.Duration {
+	if !p.monitor.IsClusterLarge() || atomicptr.Load(&p.node).Format() < meta.FormatLargeClusters {
+		return 0
+	}
+	return min(maxForgetDelay, p.o.Retention/8)
+}
+
+// sendOverdueForgets sends the Forgets that no request has carried for a round of maintenance and the forgetDelay. They arrive well before
+// their shards would begin to recover the transactions: see overdueWorkIn.
 func (p *Participant) sendOverdueForgets() {
-	for _, txn := range p.forgets.takeOverdue() {
+	for _, txn := range p.forgets.takeOverdue(1 + int(p.forgetDelay()/MaintenanceInterval)) {
 		p.background.Go(func() {
 			if _, err := p.SendToShards(p.ctx, commit.Forget{Txn: txn}, RequestTimeout); err != nil {
 				p.o.Logger.Debug("txn: cannot remove transaction records", "anchor", txn.Anchor, "err", err)

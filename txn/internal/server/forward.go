@@ -24,7 +24,7 @@ import (
 // A ForwardedWork is a call of txn.Client.Forward at the node that runs it. It is not safe for concurrent use.
 type ForwardedWork struct {
 	// Reply is called before a transaction commits writes. It returns what the origin gets if that commit succeeds and the result of the
-	// ForwardFunc is lost. Each replica of a shard stores it for a second or two. An error prevents the commit.
+	// ForwardFunc is lost. Each replica of a shard stores it for some seconds. An error prevents the commit.
 	Reply func() ([]byte, error)
 
 	ticket id.Txn

@@ -22,6 +22,8 @@ import (
 const (
 	MaintenanceInterval = 200 * time.Millisecond
 	minAbandonedAge     = time.Second
+	// abandonedRoundTrips replaces minAbandonedAge where round trips are slow. A commit resolves its intents in about half of them.
+	abandonedRoundTrips = 16
 )
 
 // maintain runs garbage collection and recovery for this node's replicas, and aborts abandoned lock holders. It
@@ -93,8 +95,10 @@ func (p *Participant) overdueWorkIn(store *mvcc.Store, span meta.Span, now hlc.T
 	// In earlier formats the steps of the threshold also close the timestamps of idle shards.
 	needsThreshold := !p.closesOutsideLog()
 	awaitThreshold := func(ts hlc.Timestamp) { needsThreshold = needsThreshold || (st.Threshold < ts && ts <= limit.at) }
+	slowness, forgetDelay := max(0, abandonedRoundTrips*p.monitor.RoundTrip()-minAbandonedAge), p.forgetDelay()
 	noteOpen := func(txn id.Txn, ts hlc.Timestamp) bool {
 		o.soon = true
+		ts = ts.Add(slowness)
 		if ts.Add(minAbandonedAge) < now {
 			if o.unfinished == nil {
 				o.unfinished = map[id.Txn]hlc.Timestamp{}
@@ -113,7 +117,7 @@ func (p *Participant) overdueWorkIn(store *mvcc.Store, span meta.Span, now hlc.T
 	store.Records(func(rec *mvcc.Record) bool {
 		awaitThreshold(rec.Txn.Start)
 		if rec.Status == mvcc.Committed { // usually it only waits for its deletion, which the next closing of a timestamp takes along
-			return noteOpen(rec.Txn, rec.TS.Add(minAbandonedAge))
+			return noteOpen(rec.Txn, rec.TS.Add(minAbandonedAge+forgetDelay))
 		}
 		if rec.Status != mvcc.Forwarded {
 			return noteOpen(rec.Txn, rec.TS)
@@ -220,6 +224,9 @@ func (s *Leaseholder) isAbandonedCheckDue(at, now hlc.Timestamp) bool {
 // No request waits for it, so the coordinator gets up to maxGrace. ago is the age of the transaction's write. The work
 // runs in the background. It queues a commit record without keys for deletion instead: see queueKeylessRecord.
 func (s *Leaseholder) recoverIfAbandoned(txn id.Txn, ago time.Duration) {
+	if rec, err := s.store.Record(txn); err == nil && rec == nil && !s.hasWrites(txn.Key) {
+		return // its queued deletion has just been applied
+	}
 	s.p.background.Go(func() {
 		st, err := s.p.askStatus(s.ctx, txn.Key, 0)
 		switch {
