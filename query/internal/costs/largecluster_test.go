@@ -22,7 +22,12 @@ const largeAccounts = 10000
 var largeOptions = phantomdb.Options{MemoryBytes: 256 << 20}
 
 func startLargeCluster(t *testing.T, nodes int) largeCluster {
-	c := largeCluster{startClusterWith(t, nodes, largeOptions)}
+	return fillLargeCluster(startClusterWith(t, nodes, largeOptions))
+}
+
+// fillLargeCluster creates the table, and waits for its placement.
+func fillLargeCluster(started *testCluster) largeCluster {
+	c, nodes := largeCluster{started}, len(started.nodes)
 	c.run(fmt.Sprint("create table accounts (id int primary key, balance int not null) shard by hash (id) buckets ", 2*nodes),
 		fmt.Sprintf("insert into accounts select generate_series(1, %d), 100", largeAccounts), "analyze")
 	c.setDelays(100*time.Microsecond, time.Millisecond)
