@@ -36,7 +36,7 @@ func TestFiftyNodes(t *testing.T) {
 		c := startLargeCluster(t, fiftyNodes)
 		idle := c.idleSecond()
 		c.checkLimit("messages of an idle node, relative to six nodes", idle.total("messages")/fiftyNodes/amongSix, 1.1)
-		c.checkLimit("calls to the busiest idle node in a second", idle.most("calls"), 55)
+		c.checkLimit("calls to the busiest idle node in a second", idle.most("calls"), 40)
 		c.checkLightLoad()
 		c.checkEvents()
 	})
@@ -61,7 +61,7 @@ func (c largeCluster) checkLightLoad() {
 	work := c.workDuring(func() { all = c.transferFor(fiftyNodes, time.Minute, 2*time.Second) })
 	c.checkLimit("light load: changes of leader", work.total("elections"), 0)
 	c.checkLimit("light load: moved replicas", work.total("snapshots"), 0)
-	for name, limit := range map[string]float64{"calls": 30, "commands": 19, "syncs": 19, "messages": 260} {
+	for name, limit := range map[string]float64{"calls": 24, "commands": 19, "syncs": 19, "messages": 260} {
 		c.checkLimit("light load: "+name+" per transfer", work.total(name)/float64(len(all)), limit)
 	}
 	c.checkLimit("light load: slow transfers", c.countSlow(all), 0)
