@@ -1,5 +1,7 @@
 package placement
 
+import "slices"
+
 // loadNames are the dimensions in the reasons of moves.
 var loadNames = [numDims]string{"replicas", "leaders", "operations", "CPU", "bytes"}
 
@@ -9,16 +11,30 @@ type nodeLoad struct{ node, dim int }
 // A balanceState is the progress of balance. A load that exceeds its tolerance becomes active, and
 // stays so until it is well within. A load that no move improves is stuck.
 type balanceState struct {
+	dims          int // the number of dimensions to balance
 	active, stuck map[nodeLoad]bool
 	// saturated is set once an unbalanced node copies as many replicas as it may at once. The next
 	// plan balances the other nodes: moves between them now would have to be undone later.
 	saturated bool
 }
 
+// dimensionsToBalance returns how many of the dimensions the plan balances. The leaders of a new table tip the count of all leaders, and
+// a transfer for that should not follow a window later.
+func (p *planner) dimensionsToBalance(s State) int {
+	lacksLeader := func(sh layoutShard) bool { return sh.leader < 0 && !sh.Anchored }
+	switch {
+	case !p.options.OnlyReplicas:
+		return numDims
+	case len(s.NewTables) > 0 && !p.isSpreading && !slices.ContainsFunc(p.shards, lacksLeader):
+		return dimLeaders + 1
+	}
+	return dimReplicas + 1
+}
+
 // balance adds moves of leaders and replicas to the plan until no load exceeds its tolerance, and continues until those
 // that did are within Options.Settle times the tolerance. It stops earlier if the plan is full or no move helps.
-func (p *planner) balance() {
-	state := balanceState{active: map[nodeLoad]bool{}, stuck: map[nodeLoad]bool{}}
+func (p *planner) balance(dims int) {
+	state := balanceState{dims: dims, active: map[nodeLoad]bool{}, stuck: map[nodeLoad]bool{}, saturated: p.isSpreading}
 	for !p.isFull() {
 		at, deviation := p.mostUnbalanced(state)
 		if at.node < 0 {
@@ -46,16 +62,13 @@ func (p *planner) balance() {
 // that must become empty, which repair takes care of.
 func (p *planner) mostUnbalanced(state balanceState) (at nodeLoad, deviation float64) {
 	at.node = -1
-	largest, dims := p.options.Settle, numDims
-	if p.options.OnlyReplicas {
-		dims = dimReplicas + 1
-	}
+	largest := p.options.Settle
 	for i := range p.nodes {
 		n := &p.nodes[i]
 		if n.Condition > Suspect {
 			continue
 		}
-		for d := range dims {
+		for d := range state.dims {
 			o, s := n.deviation(d, n.load[d]), nodeLoad{i, d}
 			distance := max(o, -o)
 			if distance > 1 {

@@ -7,6 +7,8 @@
 //   - Repair: replicas on dead or draining nodes, or on nodes that a shard's constraints forbid, are
 //     replaced. Missing replicas are added, surplus ones removed.
 //   - Diversity: the replicas of a shard are spread over as many failure domains as possible.
+//   - Spread: each node gets its share of the replicas and of the leaders of each table, rounded up or down. Only a hot spot makes
+//     a later step depart from that.
 //   - Balance: each node gets its share of replicas, leaders, operations, CPU and bytes. Balancing
 //     begins when a load exceeds its tolerance and ends well within it, so that moves do not cause
 //     further moves.

@@ -11,7 +11,8 @@ func (p *planner) followWorkload() {
 		if p.isFull() || sh.locked || sh.leader < 0 || sh.client < 0 || sh.client == sh.leader || !p.mayTransfer(sh.leader, sh.client, 1) {
 			continue
 		}
-		if p.transferCost(sh, sh.leader, sh.client) <= maxLossRatio*p.squaredLeadershipLoad(sh) {
+		c := candidate{Lead, i, sh.leader, sh.client, p.transferCost(sh, sh.leader, sh.client)}
+		if c.change <= maxLossRatio*p.squaredLeadershipLoad(sh) && p.keepsSpread(c) {
 			p.addMove(Lead, i, sh.leader, sh.client, FollowWorkload)
 		}
 	}

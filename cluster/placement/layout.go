@@ -25,6 +25,7 @@ type layout struct {
 	options      Options
 	nodes        []layoutNode
 	shards       []layoutShard
+	tables       []*table    // nil before findTables
 	diversities  [][]float64 // of each pair of distinct localities
 	noLocalities bool        // diversity does not matter then
 	copysetSize  int         // the number of replicas of the shards that count for links; 0 before linkPeers
@@ -60,7 +61,8 @@ type layoutShard struct {
 	client       int   // the node of the main client, if it has a replica; else -1
 	leaderLoad   vector
 	followerLoad vector // on each follower's node
-	locked       bool   // the shard has a pending or planned move
+	tables       []*table
+	locked       bool // the shard has a pending or planned move
 }
 
 // newLayout returns the layout after the pending moves of s.
@@ -240,6 +242,7 @@ func (l *layout) apply(kind Kind, shard, from, to int) {
 func (l *layout) removeLoad(shard, n int) {
 	node, sh := &l.nodes[n], &l.shards[shard]
 	node.count(sh.loadOn(n), -1)
+	sh.countInTables(n, -1)
 	isShard := func(s int) bool { return s == shard }
 	node.leading, node.following = slices.DeleteFunc(node.leading, isShard), slices.DeleteFunc(node.following, isShard)
 }
@@ -248,6 +251,7 @@ func (l *layout) removeLoad(shard, n int) {
 func (l *layout) addLoad(shard, n int) {
 	node, sh := &l.nodes[n], &l.shards[shard]
 	node.count(sh.loadOn(n), 1)
+	sh.countInTables(n, 1)
 	if sh.leader == n {
 		node.leading = append(node.leading, shard)
 	} else {

@@ -24,7 +24,8 @@ type Options struct {
 	// MaxMoves bounds the moves of a plan. Default: no bound.
 	MaxMoves int
 	// OnlyReplicas is for loads that are too recent to act on. The plan then repairs and balances the number of
-	// replicas, and uses the loads only to choose its moves, so that it does not undo a plan that has balanced them.
+	// replicas, and uses the loads only to choose its moves, so that it does not undo a plan that has balanced them. For
+	// State.NewTables it also balances the number of leaders.
 	OnlyReplicas bool
 	// Window is the time constant of the averages in Load.Ops. It determines how much they vary by chance. Default: they are exact.
 	Window time.Duration

@@ -112,7 +112,7 @@ func (l *layout) excessPeers(sh *layoutShard, without, to int) (excess int) {
 // A fit says how well a node suits a new replica. Its fields are in the order of their importance.
 type fit struct {
 	diversity   float64
-	overloaded  bool // the replica would take the node near a tolerance
+	overloaded  bool // the replica would take the node near a tolerance, or beyond its share of a table
 	excessPeers int  // less important than the cost if it is overloaded
 	cost        float64
 }
@@ -123,6 +123,10 @@ func (l *layout) fitOf(sh *layoutShard, load *vector, without, to int) fit {
 	f := fit{diversity: l.diversityScore(sh, without, to), excessPeers: l.excessPeers(sh, without, to), cost: node.costChange(load, 1)}
 	for d := range numDims {
 		f.overloaded = f.overloaded || load[d] > 0 && node.deviation(d, node.load[d]+load[d]) > l.options.Settle
+	}
+	for _, t := range sh.tables {
+		_, most := l.bounds(t, dimReplicas, to)
+		f.overloaded = f.overloaded || t.count[dimReplicas][to] >= most
 	}
 	return f
 }

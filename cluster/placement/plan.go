@@ -21,11 +21,13 @@ func Plan(s State, o Options) (Result, error) {
 		return Result{}, err
 	}
 	l.linkPeers(defaultReplicas)
+	l.findTables(s.NewTables)
 	p := planner{layout: l}
 	p.Before = l.evenness()
 	p.repair()
 	p.improveDiversity()
-	p.balance()
+	p.spreadTables(s)
+	p.balance(p.dimensionsToBalance(s))
 	if !o.OnlyReplicas {
 		p.followWorkload()
 		p.regroup()
@@ -39,6 +41,8 @@ func Plan(s State, o Options) (Result, error) {
 type planner struct {
 	*layout
 	Result
+	// isSpreading says that the replicas of a table have yet to reach their nodes. Until then the nodes' loads justify no other copy.
+	isSpreading bool
 }
 
 // isFull reports whether the plan has reached Options.MaxMoves.

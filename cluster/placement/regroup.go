@@ -54,7 +54,8 @@ func (p *planner) exchangeFollowers(n int) bool {
 			if !p.mayGather(theirs, c.to, n) {
 				continue
 			}
-			if change := c.change + p.scatterChange(theirs, c.to, n); change < away.change && p.staysBalanced(sh, theirs, n, c.to) {
+			change := c.change + p.scatterChange(theirs, c.to, n)
+			if change < away.change && p.staysBalanced(sh, theirs, n, c.to) && p.pairKeepsSpread(c, candidate{kind: Swap, shard: other, from: c.to, to: n}) {
 				away, back = c, other
 				away.change = change
 			}

@@ -59,6 +59,8 @@ type Shard struct {
 	Require []string
 	// Anchored keeps balance from moving the replica of the leader.
 	Anchored bool
+	// Tables are the table in which the shard begins, and the one in which it ends if that is another. 0 is none.
+	Tables [2]uint64
 }
 
 // State is the input of a plan.
@@ -68,6 +70,8 @@ type State struct {
 	// Pending are the moves under way, oldest first. Plan treats them as done and plans no further
 	// move of their shards.
 	Pending []Move
+	// NewTables are spread even with Options.OnlyReplicas. SplittingTables are not spread: Shards may lack some of theirs.
+	NewTables, SplittingTables []uint64
 }
 
 // Check returns an error for the first invalid value: an id that is zero or not unique, a replica

@@ -60,13 +60,30 @@ func (p *planner) offerSwapsTo(n int, best *candidate) {
 func (p *planner) offerSwap(best *candidate, shard, from, to int, relief float64) {
 	sh := &p.shards[shard]
 	change := relief + p.nodes[to].costChange(sh.loadOn(from), 1)
-	if change >= best.change || !p.permitsSwap(sh, from, to) {
+	if change >= best.change || sh.isInNewTable() || !p.permitsSwap(sh, from, to) { // dealToCells would undo a move in a new table
 		return
 	}
 	if moved := sh.loadOn(from); -change < minGainRatio*p.nodes[from].sumOfSquares(moved)+p.doubt(moved, from, to) {
 		return
 	}
-	best.offer(Swap, shard, from, to, change/(1+excessPeerDiscount*float64(p.excessPeers(sh, from, to))))
+	c, excessPeers := candidate{kind: Swap, shard: shard, from: from, to: to}, p.excessPeers(sh, from, to)
+	if (p.keepsSpread(c) && (excessPeers == 0 || p.justifiesPeers(c))) || p.relievesHotSpot(c) {
+		best.offer(Swap, shard, from, to, change/(1+excessPeerDiscount*float64(excessPeers)))
+	}
+}
+
+// maxRemainder is by how many replicas two nodes may differ although all tables are even: the meta group, the shard of the catalog, and
+// the rounding of two tables.
+const maxRemainder = 4
+
+// justifiesPeers reports whether a swap is worth more peers. One that takes a table's shard out of its cell for a remainder is not.
+func (p *planner) justifiesPeers(c candidate) bool {
+	tables, from, to := p.shards[c.shard].tables, &p.nodes[c.from], &p.nodes[c.to]
+	gap := func(d int) float64 { return (from.load[d] - from.share[d]) - (to.load[d] - to.share[d]) }
+	if len(tables) == 0 || p.needsSwap(tables[0], &p.shards[c.shard], c.from, c.to) {
+		return true
+	}
+	return gap(dimReplicas) > maxRemainder+epsilon || gap(dimBytes) > maxRemainder*p.shards[c.shard].Load.Bytes
 }
 
 // excessPeerDiscount is how much more a move must gain for each excess peer, to be preferred to another one.

@@ -30,8 +30,12 @@ func (p *planner) offerTransfer(now, later *candidate, shard, from, to int) {
 		minGain = minLeaveRatio
 	}
 	moved := sh.leadershipLoad()
-	if change := p.transferCost(sh, from, to); change < later.change && -change >= minGain*p.squaredLeadershipLoad(sh)+p.doubt(&moved, from, to) {
-		later.offer(Lead, shard, from, to, change)
+	c := candidate{Lead, shard, from, to, p.transferCost(sh, from, to)}
+	if c.change >= later.change || -c.change < minGain*p.squaredLeadershipLoad(sh)+p.doubt(&moved, from, to) {
+		return
+	}
+	if p.keepsSpread(c) || p.relievesHotSpot(c) {
+		*later = c
 	}
 }
 
@@ -126,9 +130,18 @@ func (p *planner) offerRelays(first candidate, best *relay) {
 			if change += middle.costChange(&kept, 1); change >= best.change {
 				continue
 			}
+			for _, moved := range [...]*layoutShard{&p.shards[first.shard], sh} {
+				if moved.client == moved.leader { // or it would follow its workload back
+					least += minLeaveRatio * p.squaredLeadershipLoad(moved)
+				}
+			}
 			// The difference of two similar loads is mostly error, so the doubt is that of the whole loads.
-			if -change >= least+(p.doubt(&received, first.from, first.to)+p.doubt(&passed, first.to, end))/2 {
-				*best = relay{first, candidate{kind: Lead, shard: other, from: first.to, to: end}, change}
+			if -change < least+(p.doubt(&received, first.from, first.to)+p.doubt(&passed, first.to, end))/2 {
+				continue
+			}
+			second := candidate{kind: Lead, shard: other, from: first.to, to: end}
+			if p.pairKeepsSpread(first, second) || p.relievesHotSpot(first, second) {
+				*best = relay{first, second, change}
 			}
 		}
 	}
