@@ -164,6 +164,14 @@ func (t *loadTable) shardLoads(s *meta.State) (list []loadsplit.Shard) {
 	return list
 }
 
+// bytesOf returns the size of a shard with replicas on the given nodes.
+func (t *loadTable) bytesOf(id meta.ShardID, on []placement.NodeID) float64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	_, _, l := t.loadOf(id, on)
+	return l.Bytes
+}
+
 // loadOf returns the leader, the main client's node and the load of a shard with replicas on the
 // given nodes. The meta shard is reported without a leader and a load, so that no plan moves it for those. mu must be held.
 func (t *loadTable) loadOf(id meta.ShardID, on []placement.NodeID) (leader, near placement.NodeID, l placement.Load) {

@@ -44,6 +44,9 @@ type rebalancer struct {
 	transfers map[meta.ShardID]leaderTransfer // guarded by mu; transfers of leadership under way
 	followed  map[meta.ShardID]leaderTransfer // guarded by mu; the latest transfer of each shard to its main client's node
 	promoting map[meta.ShardID]bool           // guarded by mu; shards whose learners are being promoted
+	observed  map[meta.ShardID]observedLeader // guarded by mu
+	tables    tableWatch
+	hotSpots  hotSpotFilter
 	// When the loads of all nodes became known, and when a plan last used them.
 	loadsKnownSince, loadsUsedAt time.Time
 	// The last round has found nothing to do at this time, in the State with this Changed.
@@ -56,7 +59,10 @@ type rebalancer struct {
 
 // rebalance runs a rebalancer while this node leads the meta group.
 func (n *Node) rebalance() {
-	r := &rebalancer{n: n, running: map[uint64]context.CancelFunc{}, transfers: map[meta.ShardID]leaderTransfer{}, followed: map[meta.ShardID]leaderTransfer{}, promoting: map[meta.ShardID]bool{}, moveEnded: make(chan struct{}, 1)}
+	r := &rebalancer{
+		n: n, running: map[uint64]context.CancelFunc{}, transfers: map[meta.ShardID]leaderTransfer{}, followed: map[meta.ShardID]leaderTransfer{},
+		promoting: map[meta.ShardID]bool{}, observed: map[meta.ShardID]observedLeader{}, moveEnded: make(chan struct{}, 1),
+	}
 	defer r.work.Wait()
 	defer r.stopMoves()
 	standbyInterval := min(max(minStandbyInterval, n.o.Interval), maxStandbyInterval) // so that it shares the wake-ups of the heartbeats
@@ -76,13 +82,25 @@ func (n *Node) rebalance() {
 			continue
 		}
 		r.runOnce()
+		pause := consensus.UntilPulse(planInterval)
+		if r.tables.isPausing {
+			pause = splitPause
+		}
 		select {
 		case <-changed:
 		case <-r.moveEnded:
-		case <-time.After(consensus.UntilPulse(planInterval)):
+		case <-time.After(pause):
 		case <-n.ctx.Done():
 		}
 		sleep(n.ctx, batchDelay)
+	}
+}
+
+// wake starts another round after a move or a transfer has ended.
+func (r *rebalancer) wake() {
+	select {
+	case r.moveEnded <- struct{}{}:
+	default:
 	}
 }
 
@@ -177,10 +195,11 @@ const splitToMoveRatio = 40
 // removal of stopped replicas.
 func (r *rebalancer) planMoves(state *meta.State) {
 	p := placementOf(state)
+	r.tables.addTables(r.n, state, &p)
 	undercounted := map[placement.NodeID]bool{} // the nodes of the shards that the plan omits
 	p.Shards = slices.DeleteFunc(p.Shards, func(at placement.Shard) bool {
-		if sh, _ := state.Shard(meta.ShardID(at.ID)); sh.Version != 0 && !changesSpan(state, sh) {
-			return false // it has had a leader, and may move
+		if sh, _ := state.Shard(meta.ShardID(at.ID)); mayMove(state, sh) {
+			return false
 		}
 		for _, node := range at.Replicas {
 			undercounted[node] = true
@@ -188,13 +207,15 @@ func (r *rebalancer) planMoves(state *meta.State) {
 		return true
 	})
 	due := r.addLoads(state, &p)
+	r.hotSpots.apply(&p, due)
 	result, err := placement.Plan(p, placement.Options{OnlyReplicas: !due, Window: r.n.o.LoadWindow, MinOps: r.n.o.SplitRate / splitToMoveRatio})
 	if err != nil {
 		r.n.logger.Error("cluster: rebalancer: planning failed; replicas are not moved", "err", err)
 		return
 	}
+	r.tables.recordPlan(&p, result.Moves)
 	r.settledState = 0
-	if len(result.Moves)+len(p.Pending) == 0 && isAtRest(state) {
+	if len(result.Moves)+len(p.Pending)+len(p.NewTables) == 0 && isAtRest(state) {
 		r.settledState, r.settledAt = state.Changed, time.Now()
 	}
 	var work sync.WaitGroup

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -21,21 +22,43 @@ type leaderTransfer struct {
 // at its main client.
 const followedWindows = 30
 
-// addLoads adds loads and leaders to the input of a plan, if all are known. Transfers under way count as done.
+// An observedLeader is the leader that a shard had at the end of a move or a transfer. Plans prefer it to the nodes' reports, which
+// may be older by a loadInterval and a heartbeat.
+type observedLeader struct {
+	node  placement.NodeID
+	until time.Time
+}
+
+func (r *rebalancer) observeLeader(id meta.ShardID, node placement.NodeID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.observed[id] = observedLeader{node, time.Now().Add(2 * loadInterval)}
+}
+
+// observeLeaderIn records the leader that has answered with its status.
+func (r *rebalancer) observeLeaderIn(st *consensus.Status) {
+	for _, m := range st.Voters {
+		if m.Replica == st.Replica {
+			r.observeLeader(meta.ShardID(st.Group), placement.NodeID(m.Node))
+		}
+	}
+}
+
+// addLoads adds loads and leaders to the input of a plan, if all are known, and otherwise only the leaders of tables. Transfers under way count as done.
 //
 // It reports whether the plan may balance the loads, which is once per load window, and only after all were known for a
 // window. Loads measured just after a move are misleading, and balancing them would cause the next move.
 func (r *rebalancer) addLoads(state *meta.State, p *placement.State) (due bool) {
 	now := time.Now()
 	loads, window := &r.n.monitor.loads, r.n.o.LoadWindow
-	if !loads.isComplete(state) {
+	isComplete := loads.isComplete(state)
+	if !isComplete {
 		r.loadsKnownSince = time.Time{}
-		return false
-	}
-	if r.loadsKnownSince.IsZero() {
+	} else if r.loadsKnownSince.IsZero() {
 		r.loadsKnownSince = now
 	}
-	if due = now.Sub(r.loadsKnownSince) >= window && now.Sub(r.loadsUsedAt) >= window; due {
+	due = isComplete && now.Sub(r.loadsKnownSince) >= window && now.Sub(r.loadsUsedAt) >= window
+	if due {
 		r.loadsUsedAt = now
 	}
 	loads.addTo(p, r.n.o.SplitRate)
@@ -45,8 +68,20 @@ func (r *rebalancer) addLoads(state *meta.State, p *placement.State) (due bool) 
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	maps.DeleteFunc(r.observed, func(_ meta.ShardID, at observedLeader) bool { return now.After(at.until) })
 	for i := range p.Shards {
 		sh := &p.Shards[i]
+		if !isComplete {
+			sh.Near, sh.Load = 0, placement.Load{}
+		}
+		if sh.Tables != [2]uint64{} {
+			if at := r.observed[meta.ShardID(sh.ID)]; slices.Contains(sh.Replicas, at.node) {
+				sh.Leader = at.node
+			}
+		} else if !isComplete {
+			sh.Leader = 0
+			continue
+		}
 		if !due && slices.ContainsFunc(sh.Replicas, mustLeave) {
 			sh.Leader, sh.Near = 0, 0 // so that its repair does not wait for a transfer, which may never succeed
 			continue
@@ -91,7 +126,16 @@ func (r *rebalancer) transferLeader(m placement.Move) {
 		reply, err := r.n.requestNode(ctx, consensus.NodeID(m.From), shardRequest{Shard: id, Transfer: consensus.NodeID(m.To), Balances: true})
 		if err != nil || reply.Err != "" {
 			r.n.logger.Debug("cluster: leadership not transferred", "move", m.String(), "err", err, "reply", reply.Err)
+			if m.Why == placement.SpreadLeaders { // a replica that was just copied may lag for a moment
+				r.mu.Lock()
+				r.transfers[id] = leaderTransfer{m, time.Now().Add(planInterval)}
+				r.mu.Unlock()
+			}
 			return
+		}
+		if reply.Status != nil { // otherwise another node led
+			r.observeLeader(id, m.To)
+			r.wake()
 		}
 		r.n.logger.Debug("cluster: leadership transferred", "move", m.String())
 	})

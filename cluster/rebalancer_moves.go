@@ -26,10 +26,7 @@ func (r *rebalancer) startMove(m *meta.Move) {
 		r.mu.Lock()
 		delete(r.running, m.ID)
 		r.mu.Unlock()
-		select { // wake rebalance: a stopped move has to start again, or another one waited for these nodes
-		case r.moveEnded <- struct{}{}:
-		default:
-		}
+		r.wake() // a stopped move has to start again, or another one waited for these nodes
 	})
 }
 
@@ -60,6 +57,7 @@ func (r *rebalancer) runMove(ctx context.Context, m *meta.Move) {
 		}
 		switch {
 		case next.done:
+			r.observeLeaderIn(reply.Status)
 			if r.endMove(ctx, m, reply) {
 				return
 			}

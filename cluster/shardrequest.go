@@ -85,6 +85,8 @@ func (n *Node) runShardRequest(ctx context.Context, request shardRequest) shardR
 		var reply shardReply
 		if st, err := n.host.Status(g); err == nil {
 			reply.Status = &st
+		} else {
+			n.view.hurry() // a move may be waiting for this node to create the replica
 		}
 		if n.isSlow() {
 			reply.Slow = n.id.Node

@@ -89,9 +89,11 @@ func (r *rebalancer) nextSplitStep(ctx context.Context, m *meta.Move, reply shar
 		r.propose(newReport(reply))
 		return waitStep("the new shard is recorded")
 	}
-	if _, err := r.requestLeader(ctx, shardRequest{Shard: m.Other}); err != nil {
+	right, err := r.requestLeader(ctx, shardRequest{Shard: m.Other})
+	if err != nil {
 		return waitStep("the new shard has a leader")
 	}
+	r.observeLeaderIn(right.Status)
 	return moveStep{done: true}
 }
 

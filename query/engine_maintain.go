@@ -29,12 +29,12 @@ func (e *Engine) Maintain(ctx context.Context, bytes int64) error {
 	}
 	list := e.runner.Client.LedShards()
 	if !slices.ContainsFunc(list, func(h txn.LedShard) bool { return h.Span.Contains(catalog.Home) }) {
-		return e.splitLargeShards(ctx, list, bytes)
+		return e.splitUntilSmall(ctx, list, bytes)
 	}
 	swept := make(chan error, 1)
 	go func() { swept <- e.sweepCatalog(ctx) }()
 	for {
-		err := e.splitLargeShards(ctx, list, bytes)
+		err := e.splitUntilSmall(ctx, list, bytes)
 		select {
 		case failure := <-swept:
 			return errors.Join(err, failure)

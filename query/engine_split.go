@@ -26,6 +26,21 @@ type examination struct {
 	splitKey string // empty if the shard is left whole
 }
 
+// splitUntilSmall splits the shards, and then their parts. The parts spread once the splits pause, and a part that is split only
+// afterwards would be copied again.
+func (e *Engine) splitUntilSmall(ctx context.Context, shards []txn.LedShard, bytes int64) error {
+	for {
+		if err := e.splitLargeShards(ctx, shards, bytes); err != nil {
+			return err
+		}
+		before := len(shards)
+		shards = e.runner.Client.LedShards()
+		if len(shards) <= before {
+			return nil
+		}
+	}
+}
+
 // splitLargeShards splits each of the shards once if it is too large for a limit of bytes.
 func (e *Engine) splitLargeShards(ctx context.Context, shards []txn.LedShard, bytes int64) error {
 	dividesBuckets := e.runner.SupportsFormat(meta.FormatDividedBuckets)

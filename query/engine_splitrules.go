@@ -47,6 +47,27 @@ func (r splitRules) Floor(ctx context.Context, keys []*string) error {
 	return nil
 }
 
+// TablesOf tells the cluster which shards to spread together: those of a table group, and apart from them those of its ordered indexes.
+func (splitRules) TablesOf(span meta.Span) (tables [2]uint64) {
+	tables[0], _ = tableAt(span.Start)
+	if last, start := tableAt(span.End); last != tables[0] && span.End > start {
+		tables[1] = last
+	}
+	return tables
+}
+
+// tableAt returns the number by which the cluster knows the table of a key, and the table's first key. The number is 0 outside of rows.
+func tableAt(key string) (id uint64, start string) {
+	if !strings.HasPrefix(key, catalog.Prefix) {
+		return 0, ""
+	}
+	group, bucket := catalog.BucketOfPrefix(key)
+	if bucket >= catalog.OrderedBucket {
+		return 2*uint64(group) + 2, catalog.BucketStart(group, catalog.OrderedBucket)
+	}
+	return 2*uint64(group) + 1, catalog.BucketStart(group, 0)
+}
+
 // Middle implements cluster.SplitRules.
 func (r splitRules) Middle(ctx context.Context, id meta.ShardID) (string, error) {
 	for _, h := range r.e.runner.Client.LedShards() {

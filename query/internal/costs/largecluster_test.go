@@ -27,12 +27,19 @@ func startLargeCluster(t *testing.T, nodes int) largeCluster {
 
 // fillLargeCluster creates the table, and waits for its placement.
 func fillLargeCluster(started *testCluster) largeCluster {
-	c, nodes := largeCluster{started}, len(started.nodes)
-	c.run(fmt.Sprint("create table accounts (id int primary key, balance int not null) shard by hash (id) buckets ", 2*nodes),
-		fmt.Sprintf("insert into accounts select generate_series(1, %d), 100", largeAccounts), "analyze")
-	c.setDelays(100*time.Microsecond, time.Millisecond)
+	c := largeCluster{started}
+	c.createAccounts()
+	time.Sleep(2 * time.Second)
+	c.checkSpread("new table", "", 3)
 	c.awaitRest()
 	return c
+}
+
+// createAccounts creates and fills the table. Afterwards messages and syncs take time.
+func (c largeCluster) createAccounts() {
+	c.run(fmt.Sprint("create table accounts (id int primary key, balance int not null) shard by hash (id) buckets ", 2*len(c.nodes)),
+		fmt.Sprintf("insert into accounts select generate_series(1, %d), 100", largeAccounts), "analyze")
+	c.setDelays(100*time.Microsecond, time.Millisecond)
 }
 
 // run runs statements on the first node.

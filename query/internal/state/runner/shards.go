@@ -8,9 +8,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/query/catalog"
 )
 
@@ -128,31 +130,74 @@ func (r *Runner) splitAtBuckets(ctx context.Context, g catalog.Group) error {
 	if err := r.CreateShards(ctx, spanOf(g)); err != nil {
 		return err
 	}
-	return r.splitAtRange(ctx, g, 0, g.Buckets)
+	// 1. Make one part for each copyset, and let the rebalancer move these. That copies fewer replicas than moving each bucket.
+	view, _ := r.Node.View()
+	if whole := view.In(spanOf(g)); r.Maintained && len(whole) == 1 {
+		if parts := view.NodeCount() / max(whole[0].Want, 1); parts > 1 && parts <= g.Buckets/2 {
+			if err := r.splitAtRange(ctx, g, parts, 0, parts); err != nil {
+				return err
+			}
+			r.awaitSpread(ctx, g)
+		}
+	}
+	// 2. Split the parts where they are.
+	return r.splitAtRange(ctx, g, g.Buckets, 0, g.Buckets)
+}
+
+// The rebalancer cannot always spread a group, so awaitSpread gives up after maxSpreadPause without a move, and after maxSpreadTime.
+const maxSpreadPause, maxSpreadTime = time.Second, 10 * time.Second
+
+// awaitSpread waits until no shard of a group moves, and no node has replicas of two.
+func (r *Runner) awaitSpread(ctx context.Context, g catalog.Group) {
+	ctx, cancel := context.WithTimeout(ctx, maxSpreadTime)
+	defer cancel()
+	for hasChanged := true; ctx.Err() == nil; {
+		view, _ := r.Node.View()
+		isMoving, overlaps, hasReplica := false, false, map[consensus.NodeID]bool{}
+		for _, shard := range view.In(spanOf(g)) {
+			_, moves := view.Move(shard.ID)
+			isMoving = isMoving || moves
+			for _, m := range shard.Members {
+				overlaps = overlaps || hasReplica[m.Node]
+				hasReplica[m.Node] = true
+			}
+		}
+		if !isMoving && (!overlaps || !hasChanged) {
+			return
+		}
+		pause, endPause := context.WithTimeout(ctx, maxSpreadPause)
+		_, err := r.Node.Await(pause, func(s *meta.State) bool { return s.Placed != view.Placed })
+		endPause()
+		if errors.Is(err, consensus.ErrClosed) {
+			return
+		}
+		hasChanged = err == nil
+	}
 }
 
 // maxConcurrentSplits bounds the splits of one group that are under way. Each wakes at every change of the cluster's state.
 const maxConcurrentSplits = 16
 
-// splitAtRange splits at the buckets from first to before end. A shard takes one split at a time, so it bisects: the halves are
-// different shards, and proceed concurrently.
-func (r *Runner) splitAtRange(ctx context.Context, g catalog.Group, first, end int) error {
+// splitAtRange divides a group into equal parts, and splits at the parts from first to before end. A shard takes one split at a time, so it
+// bisects: the halves are different shards, and proceed concurrently.
+func (r *Runner) splitAtRange(ctx context.Context, g catalog.Group, parts, first, end int) error {
 	if first == end {
 		return nil
 	}
 	middle := (first + end) / 2
-	if _, err := r.Node.SplitUnpinned(ctx, catalog.BucketStart(g.ID, middle)); err != nil {
-		return fmt.Errorf("query: a shard for bucket %d of group %d: %w", middle, g.ID, err)
+	bucket := middle * g.Buckets / parts
+	if _, err := r.Node.SplitUnpinned(ctx, catalog.BucketStart(g.ID, bucket)); err != nil {
+		return fmt.Errorf("query: a shard for bucket %d of group %d: %w", bucket, g.ID, err)
 	}
-	if end-first <= g.Buckets/maxConcurrentSplits {
-		if err := r.splitAtRange(ctx, g, first, middle); err != nil {
+	if end-first <= parts/maxConcurrentSplits {
+		if err := r.splitAtRange(ctx, g, parts, first, middle); err != nil {
 			return err
 		}
-		return r.splitAtRange(ctx, g, middle+1, end)
+		return r.splitAtRange(ctx, g, parts, middle+1, end)
 	}
 	lower := make(chan error, 1)
-	go func() { lower <- r.splitAtRange(ctx, g, first, middle) }()
-	upper := r.splitAtRange(ctx, g, middle+1, end)
+	go func() { lower <- r.splitAtRange(ctx, g, parts, first, middle) }()
+	upper := r.splitAtRange(ctx, g, parts, middle+1, end)
 	return cmp.Or(<-lower, upper)
 }
 
