@@ -126,10 +126,12 @@ func (r *rebalancer) transferLeader(m placement.Move) {
 		reply, err := r.n.requestNode(ctx, consensus.NodeID(m.From), shardRequest{Shard: id, Transfer: consensus.NodeID(m.To), Balances: true})
 		if err != nil || reply.Err != "" {
 			r.n.logger.Debug("cluster: leadership not transferred", "move", m.String(), "err", err, "reply", reply.Err)
-			if m.Why == placement.SpreadLeaders { // a replica that was just copied may lag for a moment
+			if m.Why == placement.SpreadLeaders { // a shard that was just split or moved may refuse for a moment
+				sleep(r.n.ctx, 2*retryDelay)
 				r.mu.Lock()
-				r.transfers[id] = leaderTransfer{m, time.Now().Add(planInterval)}
+				delete(r.transfers, id)
 				r.mu.Unlock()
+				r.wake()
 			}
 			return
 		}

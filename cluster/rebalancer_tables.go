@@ -21,7 +21,7 @@ type tableRules interface {
 const (
 	// splitPause is how long a table must be without a split before its shards move. A move would delay the next split of a series.
 	splitPause = 150 * time.Millisecond
-	// maxSplitDelay replaces it while a shard has twice the size limit, which may also be one that cannot be split.
+	// maxSplitDelay replaces it while a shard is well above the size limit, which may also be one that cannot be split.
 	maxSplitDelay = 5 * time.Second
 	// maxNewTime bounds how long a table stays new after its last split or copied replica, if its leaders do not come to rest.
 	maxNewTime = 10 * time.Second
@@ -57,8 +57,8 @@ func (w *tableWatch) addTables(n *Node, state *meta.State, p *placement.State) {
 			continue
 		}
 		p.Shards[i].Tables = rules.TablesOf(sh.Span)
-		// The splits lag far behind the writes. A shard that moved now would be copied again, part by part.
-		isOutgrown := limit > 0 && n.monitor.loads.bytesOf(sh.ID, p.Shards[i].Replicas) > 2*limit
+		// The splits lag behind the writes. A shard that moved now would be copied again, part by part.
+		isOutgrown := limit > 0 && n.monitor.loads.bytesOf(sh.ID, p.Shards[i].Replicas) > limit*5/4 // reports can be 15 % too high
 		for _, id := range p.Shards[i].Tables {
 			shards[id]++
 			outgrown[id] = outgrown[id] || isOutgrown

@@ -1,10 +1,13 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
 	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -57,22 +60,38 @@ func (e *Engine) splitLargeShards(ctx context.Context, shards []txn.LedShard, by
 			large[h.Shard] = (*last)[h.Shard]
 		}
 	}
-	for _, h := range shards {
-		found, err := e.examineShard(ctx, h, large[h.Shard], bytes, dividesBuckets)
-		if err != nil {
-			return err
+	var splits errgroup.Group
+	splits.SetLimit(maxSizeSplits)
+	isSplit := make([]bool, len(shards))
+	var err error
+	for i, h := range shards {
+		var found examination
+		if found, err = e.examineShard(ctx, h, large[h.Shard], bytes, dividesBuckets); err != nil {
+			break
 		}
 		large[h.Shard] = found
 		if found.splitKey == "" {
 			continue
 		}
-		if _, err := e.runner.Node.SplitUnpinned(ctx, found.splitKey); err != nil {
-			return fmt.Errorf("query: shard %d has grown to %d bytes: %w", h.Shard, found.size, err)
-		}
-		delete(large, h.Shard)
+		splits.Go(func() error {
+			if _, err := e.runner.Node.SplitUnpinned(ctx, found.splitKey); err != nil {
+				return fmt.Errorf("query: shard %d has grown to %d bytes: %w", h.Shard, found.size, err)
+			}
+			isSplit[i] = true
+			return nil
+		})
 	}
-	return nil
+	err = cmp.Or(splits.Wait(), err)
+	for i, h := range shards {
+		if isSplit[i] {
+			delete(large, h.Shard)
+		}
+	}
+	return err
 }
+
+// maxSizeSplits bounds the splits by size that a node has under way. Each mostly waits, for flushes and an election.
+const maxSizeSplits = 8
 
 // examineShard decides whether to split a shard for a limit, and where. It recounts only if neither the last examination nor the stored
 // histogram settles that.
