@@ -20,7 +20,7 @@ func (p *planner) spreadTables(s State) {
 		if (p.options.OnlyReplicas && !t.isNew) || t.followsLoad || p.hasShard(t, p.needsRepair) {
 			continue
 		}
-		if (t.isNew || !p.isEven(t, dimReplicas)) && (p.dealToCells(t) || p.spreadReplicas(t)) {
+		if (t.isNew || !p.isEven(t, dimReplicas)) && (p.dealToCells(t) || p.levelCells(t) || p.spreadReplicas(t, p.needsSwap)) {
 			p.isSpreading = true
 			continue
 		}
@@ -66,11 +66,14 @@ func (p *planner) mayCopy(from, to int) bool {
 	return !p.isFull() && p.nodes[from].outgoing < p.options.PerNode && p.nodes[to].acceptsReplica(&p.options)
 }
 
+// A swapFilter reports whether a table needs the move of a replica.
+type swapFilter func(t *table, sh *layoutShard, from, to int) bool
+
 // spreadReplicas plans moves of single replicas, for a table that dealToCells cannot make even. It reports whether the table needs any.
-func (p *planner) spreadReplicas(t *table) (isNeeded bool) {
+func (p *planner) spreadReplicas(t *table, needs swapFilter) (isNeeded bool) {
 	for targets := p.liveNodes(); len(targets) > 0 && !p.isEven(t, dimReplicas); {
 		to := slices.MinFunc(targets, func(a, b int) int { return p.compareExcess(t, dimReplicas, a, b) })
-		c := p.bestReplicaFor(t, to)
+		c := p.bestReplicaFor(t, to, needs)
 		isNeeded = isNeeded || c.shard >= 0
 		if c.shard >= 0 && p.mayCopy(c.from, to) {
 			p.addMove(Swap, c.shard, c.from, to, SpreadReplicas)
@@ -83,7 +86,7 @@ func (p *planner) spreadReplicas(t *table) (isNeeded bool) {
 
 // bestReplicaFor returns the move of a replica to a node that makes the table most even, and then adds the fewest peers. Its shard is -1 if
 // there is none.
-func (p *planner) bestReplicaFor(t *table, to int) candidate {
+func (p *planner) bestReplicaFor(t *table, to int, needs swapFilter) candidate {
 	best := noCandidate
 	for _, shard := range t.shards {
 		sh := &p.shards[shard]
@@ -91,7 +94,7 @@ func (p *planner) bestReplicaFor(t *table, to int) candidate {
 			continue
 		}
 		for _, from := range sh.nodes {
-			if !p.needsSwap(t, sh, from, to) || !p.permitsSwap(sh, from, to) {
+			if !needs(t, sh, from, to) || !p.permitsSwap(sh, from, to) {
 				continue
 			}
 			c := candidate{kind: Swap, shard: shard, from: from, to: to, change: float64(p.excessPeers(sh, from, to))}

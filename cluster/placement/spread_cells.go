@@ -69,7 +69,7 @@ type relocation struct {
 
 func (r relocation) fullestTarget() int { return r.arriving[len(r.arriving)-1] }
 
-// A dealPass selects relocations. None takes a node beyond its bounds, and by default one of its nodes must be beyond them.
+// A dealPass selects relocations. None makes the table less even, and by default one of its nodes must be beyond its bounds.
 type dealPass struct {
 	helpsBoth  bool // all of its nodes must be
 	gathers    bool // none has to be
@@ -105,6 +105,18 @@ func (p *planner) dealToCells(t *table) (isNeeded bool) {
 		}
 	}
 	return isNeeded
+}
+
+// levelCells plans moves within the cells of a new table, and reports whether it needs any. After the splits of one shard, a larger cell has
+// its room on too few nodes for another shard.
+func (p *planner) levelCells(t *table) bool {
+	if !t.isNew {
+		return false
+	}
+	d := p.newDeal(t)
+	return p.spreadReplicas(t, func(t *table, sh *layoutShard, from, to int) bool {
+		return d.cellOf[from] == d.cellOf[to] && d.isInOneCell(sh.nodes) && p.beyondBounds(t, dimReplicas, from, to) > 0
+	})
 }
 
 func (p *planner) newDeal(t *table) *deal {
@@ -225,10 +237,11 @@ func (d *deal) relocationTo(shard int, cell []int, pass dealPass) (r relocation,
 func (c *replicaCounts) suits(r relocation, pass dealPass) bool {
 	helps := pass.gathers
 	for i, from := range r.leaving {
-		if !c.mayLose(from, pass.helpsBoth) || !c.mayGain(r.arriving[i], pass.helpsBoth) {
+		to := r.arriving[i]
+		if !c.mayLose(from, pass.helpsBoth) || !c.mayGain(to, pass.helpsBoth) {
 			return false
 		}
-		helps = helps || c.mayLose(from, true) || c.mayGain(r.arriving[i], true)
+		helps = helps || c.mayLose(from, true) || c.mayGain(to, true)
 	}
 	return helps
 }

@@ -125,6 +125,26 @@ func TestNewTablesAreSpread(t *testing.T) {
 	}
 }
 
+// A table whose parts are spread first and then split stays in cells, also in the larger ones, which need more shards than a part has.
+func TestSplitPartsStayInCells(t *testing.T) {
+	for _, nodes := range []int{25, 50} {
+		for seed := range uint64(slowtest.Rounds(2, 8)) {
+			parts := nodes / 3
+			s, _ := spread(t, splitOff(emptyCluster(t, seed, nodes, nil), 1, parts), seed)
+			for i := range 2*nodes - parts {
+				sh := s.Shards[2+i%parts]
+				sh.ID = placement.ShardID(len(s.Shards) + 1)
+				s.Shards = append(s.Shards, sh)
+			}
+			s.NewTables = []uint64{1}
+			s, moves := spread(t, s, seed)
+			requireSpread(t, s, 1)
+			require.LessOrEqual(t, mostPeers(s), 3, "%d nodes, seed %d", nodes, seed)
+			require.LessOrEqual(t, countCopies(moves), nodes*2/3)
+		}
+	}
+}
+
 // Two tables that are even only together are spread once the loads are due, whatever their sizes.
 func TestOldTablesAreSpread(t *testing.T) {
 	s := newCluster(t, 0, 6, 0, nil)

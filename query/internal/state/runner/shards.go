@@ -147,6 +147,9 @@ func (r *Runner) splitAtBuckets(ctx context.Context, g catalog.Group) error {
 // The rebalancer cannot always spread a group, so awaitSpread gives up after maxSpreadPause without a move, and after maxSpreadTime.
 const maxSpreadPause, maxSpreadTime = time.Second, 10 * time.Second
 
+// maxMoveGap is how long awaitSpread waits for a further move of a group that is even: a shard may lack the last one to its copyset.
+const maxMoveGap = 200 * time.Millisecond
+
 // awaitSpread waits until no shard of a group moves, and no node has replicas of two.
 func (r *Runner) awaitSpread(ctx context.Context, g catalog.Group) {
 	ctx, cancel := context.WithTimeout(ctx, maxSpreadTime)
@@ -162,10 +165,14 @@ func (r *Runner) awaitSpread(ctx context.Context, g catalog.Group) {
 				hasReplica[m.Node] = true
 			}
 		}
-		if !isMoving && (!overlaps || !hasChanged) {
+		if !isMoving && !hasChanged {
 			return
 		}
-		pause, endPause := context.WithTimeout(ctx, maxSpreadPause)
+		patience := maxSpreadPause
+		if !isMoving && !overlaps {
+			patience = maxMoveGap
+		}
+		pause, endPause := context.WithTimeout(ctx, patience)
 		_, err := r.Node.Await(pause, func(s *meta.State) bool { return s.Placed != view.Placed })
 		endPause()
 		if errors.Is(err, consensus.ErrClosed) {
