@@ -194,6 +194,17 @@ func TestHotSpotOverridesSpread(t *testing.T) {
 	requireSpread(t, s, 1)
 }
 
+// The shards of a lightly loaded table do not make way for a busier one, such as the catalog after many logins.
+func TestLightShardsStaySpread(t *testing.T) {
+	s, _ := spread(t, splitOff(emptyCluster(t, 0, 12, nil), 1, 24), 0)
+	for i := range s.Shards[2:] {
+		s.Shards[2+i].Load.Ops = 5
+	}
+	s.Shards[1].Load.Ops = 200
+	s, _ = planAndApply(t, s, placement.Options{MinOps: 25})
+	requireSpread(t, s, 1)
+}
+
 // The node that has filled a table is the main client of all its shards, and still leads only its share.
 func TestMainClientGetsOnlyItsShare(t *testing.T) {
 	s := splitOff(emptyCluster(t, 0, 3, nil), 1, 6)

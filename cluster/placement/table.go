@@ -158,7 +158,9 @@ func (l *layout) pairKeepsSpread(first, second candidate) bool {
 // relievesHotSpot reports whether the operations and the CPU time alone justify the moves, and the tables that they make uneven permit that.
 func (p *planner) relievesHotSpot(moves ...candidate) bool {
 	for _, c := range moves {
-		if !p.keepsSpread(c) && slices.ContainsFunc(p.shards[c.shard].tables, func(t *table) bool { return !t.followsLoad }) {
+		sh := &p.shards[c.shard]
+		isLight := sh.Load.Ops < p.options.MinOps && sh.Load.LeaderCPU == 0 // it would hardly relieve its node
+		if !p.keepsSpread(c) && (isLight || slices.ContainsFunc(sh.tables, func(t *table) bool { return !t.followsLoad })) {
 			return false
 		}
 	}

@@ -88,7 +88,8 @@ func measureScaling(t *testing.T, nodes int) map[string]float64 {
 				isSkewed.Store(cond.isSkewed)
 				time.Sleep(2 * time.Second) // until all nodes have read the clocks that were set
 			}
-			c.checkCondition(cond, costs)
+			work := c.workDuring(func() { c.checkCondition(cond, costs) })
+			c.checkLimit(fmt.Sprint(nodes, " nodes, ", cond.name, ": changes of leader"), work.total("elections"), 0)
 		}
 	})
 	return costs
@@ -112,7 +113,8 @@ func startSkewableCluster(t *testing.T, nodes int, isSkewed *atomic.Bool) largeC
 	c := fillLargeCluster(started)
 	c.run("alter table accounts set (autovacuum_enabled = false)") // an analysis reads all shards
 	for node := range nodes {
-		c.runAt(node, []string{"select count(*) from accounts"})
+		// Twice, since a redirected batch shows only the leader of its first shard.
+		c.runAt(node, []string{"select count(*) from accounts", "select count(*) from accounts"})
 	}
 	return c
 }
