@@ -81,6 +81,30 @@ func TestSlowCallsNeedNoHeartbeats(t *testing.T) {
 	})
 }
 
+// A node owes no heartbeats while neither side monitors the other. Callers would otherwise avoid a healthy leader as late.
+func TestPauseInMonitoringIsNoSilence(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l := newLargeCluster(t)
+		const step = 10 * time.Millisecond
+		watch := func(length time.Duration) {
+			for range length / step {
+				time.Sleep(step)
+				_, isLeaderLate, _ := l.stranger.Silence(l.leader.ID())
+				_, isStrangerLate, _ := l.leader.Silence(l.stranger.ID())
+				require.False(t, isLeaderLate || isStrangerLate)
+			}
+		}
+		for pause := step; pause < 500*time.Millisecond; pause += step {
+			for _, pair := range [][2]*cluster.Node{{l.stranger, l.leader}, {l.stranger, l.leader}, {l.leader, l.stranger}} {
+				pair[0].Host().MonitorNode(pair[1].ID(), true)
+				watch(200 * time.Millisecond)
+				pair[0].Host().MonitorNode(pair[1].ID(), false)
+				watch(pause)
+			}
+		}
+	})
+}
+
 // A call to a node that is not monitored ends when that falls silent: before the call, or long after it began.
 func TestCallToSilentStranger(t *testing.T) {
 	t.Parallel()

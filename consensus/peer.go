@@ -151,6 +151,9 @@ func (t *peerTable) addRef(node NodeID, by int32) {
 	switch {
 	case was == 0:
 		t.unreferenced--
+		// It has owed this node no heartbeats so far.
+		p.silentNanos.Store(0)
+		p.unheardNanos.Store(0)
 	case was+by == 0:
 		t.unreferenced++
 	}
@@ -279,6 +282,9 @@ const (
 // callers should not wait for the node.
 func (h *Host) Silence(node NodeID) (silentFor time.Duration, late, silent bool) {
 	p := h.peers.find(node)
+	if p.refs.Load() == 0 {
+		return 0, false, false
+	}
 	// An acknowledgement takes longer than a heartbeat, so it gets a lease duration more.
 	silentFor = max(time.Duration(p.silentNanos.Load()), time.Duration(p.unheardNanos.Load())-h.opts.LeaseDuration)
 	return silentFor, silentFor > h.opts.LeaseDuration, silentFor >= max(silentLeases*h.opts.LeaseDuration, minSilence)
