@@ -124,7 +124,18 @@ func (e *Engine) examineShard(ctx context.Context, h txn.LedShard, last examinat
 	}
 	size = h.Bytes("", "")
 	at, err := e.sizeSplitKey(ctx, h, rowKeys, limit, dividesBuckets)
+	if at == "" { // that says nothing about the writes during the recount
+		size = countedBytes(h, rowKeys)
+	}
 	return examination{size, at}, err
+}
+
+// countedBytes returns the size that the recount with these row keys has found. Only the later writes can be before the first row.
+func countedBytes(h txn.LedShard, rowKeys []string) int64 {
+	if len(rowKeys) == 0 {
+		return 0
+	}
+	return h.Bytes("", "") - h.Bytes("", rowKeys[0])
 }
 
 // storedHistogram returns the row keys and the bytes that a shard has from its last recount. ok is false if another one is due.
@@ -137,10 +148,8 @@ func (e *Engine) storedHistogram(h txn.LedShard) (rowKeys []string, counted int6
 	if !ok || store.NeedsRecount(h.Span) {
 		return nil, 0, false
 	}
-	if rowKeys = store.RowKeys(); len(rowKeys) > 0 {
-		counted = h.Bytes("", "") - h.Bytes("", rowKeys[0]) // only the later writes can be before the first row
-	}
-	return rowKeys, counted, true
+	rowKeys = store.RowKeys()
+	return rowKeys, countedBytes(h, rowKeys), true
 }
 
 // mayNeedSplit reports whether a shard is worth a recount, which reads all of it. examined is the size at which it was last left whole, or 0.

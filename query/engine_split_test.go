@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -227,6 +228,34 @@ func TestFullShardsAreNotReadAgain(t *testing.T) {
 			require.Equal(t, full, unread())
 		})
 	}
+}
+
+// A deadlineHook runs a function when its deadline is read.
+type deadlineHook struct {
+	context.Context //nolint:containedctx // it is one
+
+	run func()
+}
+
+func (c deadlineHook) Deadline() (time.Time, bool) {
+	c.run()
+	return c.Context.Deadline()
+}
+
+// The rest of a bulk load arrives between a recount and its command, which has a timeout. No key halves the shard then, but one does later.
+func TestWritesDuringRecountPreventNoSplit(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootTinyShards(t, meta.Format)
+		defer w.s.Close(t.Context())
+		run(t, w.s, "create table doc (tenant int, id int primary key, body text)")
+		time.Sleep(time.Second) // until the node's own first recount has ended
+		w.save(1, 40, 8<<10)
+		ctx := deadlineHook{t.Context(), sync.OnceFunc(func() {
+			run(t, w.s, "insert into doc select 0, g, noise(g, 8192) from generate_series(41, 160) g")
+		})}
+		require.NoError(t, query.SplitLargeShards(w.e, ctx, w.client.LedShards(), tinyShardBytes))
+		w.requireAbout(160 * 8 << 10)
+	})
 }
 
 // A split that fails is tried again without another recount. Only a size that is not replicated can be recounted after a cancellation.
