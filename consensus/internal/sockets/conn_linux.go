@@ -77,7 +77,9 @@ func (c *directConn) LastRead() (arrivedNanos int64, bytes int) {
 func (t *transfer) send(fd uintptr) (done bool) {
 	for t.errno = 0; t.n < len(t.data) && t.errno == 0; {
 		var n uintptr
-		if n, _, t.errno = syscall.RawSyscall(syscall.SYS_WRITE, fd, uintptr(unsafe.Pointer(&t.data[t.n])), uintptr(len(t.data)-t.n)); t.errno == 0 {
+		// Unlike write, this skips the kernel's layer of files.
+		n, _, t.errno = unix.RawSyscall6(unix.SYS_SENDTO, fd, uintptr(unsafe.Pointer(&t.data[t.n])), uintptr(len(t.data)-t.n), unix.MSG_NOSIGNAL, 0, 0)
+		if t.errno == 0 {
 			t.n += int(n)
 		}
 	}

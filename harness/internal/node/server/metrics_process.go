@@ -54,7 +54,7 @@ var processHelp = map[string]string{
 	"phantomdb_os_read_call_bytes_total":             "Bytes of the read system calls of the process, from files and sockets.",
 	"phantomdb_os_read_calls_total":                  "Read system calls of the process.",
 	"phantomdb_os_write_bytes_total":                 "Bytes of the page cache that the process made dirty. A small write can count as a whole folio.",
-	"phantomdb_os_write_call_bytes_total":            "Bytes of the write system calls of the process, to files and sockets.",
+	"phantomdb_os_write_call_bytes_total":            "Bytes of the write system calls of the process. Messages to nodes and SQL clients use other calls.",
 	"phantomdb_os_write_calls_total":                 "Write system calls of the process.",
 	"phantomdb_page_faults_major_total":              "Major page faults of the process.",
 	"phantomdb_psi_cpu_full_seconds_total":           "Time in which all non-idle tasks of the machine were stalled on CPU.",
