@@ -165,7 +165,6 @@ func TestOurBaselines(t *testing.T) {
 	for _, want := range []string{
 		"cluster-latency", "cluster-throughput", "consensus-latency", "consensus-throughput",
 		"transactions-latency", "transactions-throughput", "queries-latency", "queries-throughput",
-		"scaling-linear", "scaling-loss", "scaling-variance",
 	} {
 		require.True(t, names[want], want)
 	}

@@ -9,23 +9,17 @@ import (
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
-// scaleOutUnits returns the units to follow for a case of validate's scale-out. Its rate is given, so that its throughput says nothing,
-// and its changes of leader are a result and no disturbance.
-func scaleOutUnits(row *results.Row) []string {
-	tail := "p99-ns"
-	if len(row.Values(tail)) == 0 { // the case has too few operations, and validate prints this bound instead
-		tail = "max-ns"
-	}
-	return []string{"efficiency", "cpu-ns/op", "busiest-cpu-ns/op", "load-cv", "calls/op", "commands/op", "fsyncs/op", "elections", "errors/op", tail}
-}
+// scaleOutUnits are the units to follow for a case of validate's scaling. It shares the machine with its reference, so that its rates and
+// latencies say nothing.
+var scaleOutUnits = []string{"efficiency", "mean-efficiency", "load-cv", "calls/op", "commands/op", "fsyncs/op", "leader-changes", "errors/op"}
 
 // circumstanceUnits are units of validate that describe the machine or repeat another unit. A slower server "improves" some of them.
 var circumstanceUnits = []string{"cpu-busy", "cpu-quota", "cpu-throttled", benchtext.NotDurableUnit, "load-max", "p99-all-ns"}
 
 // validateUnits returns the units to follow for a case that validate has measured on processes.
 func validateUnits(row *results.Row) []string {
-	if row.Samples[0].Base == benchtext.ProcessScaleOut {
-		return scaleOutUnits(row)
+	if function := row.Samples[0].Base; function == benchtext.ProcessScaleOut || function == benchtext.ProcessRandomKeys {
+		return slices.Clone(scaleOutUnits)
 	}
 	return slices.DeleteFunc(row.ComparableUnits(), func(unit string) bool { return slices.Contains(circumstanceUnits, unit) })
 }
@@ -54,7 +48,9 @@ func validateFlags(k Key) (flags []string) {
 	parts := strings.Split(k.Benchmark, "/")
 	function, selection := parts[0], []string{"--only", "end-to-end"}
 	switch {
-	case slices.Contains([]string{benchtext.ProcessClusterOps, benchtext.ProcessCommands, benchtext.ProcessScaling}, function):
+	case function == benchtext.ProcessRandomKeys:
+		function = benchtext.ProcessScaleOut
+	case function == benchtext.ProcessClusterOps, function == benchtext.ProcessCommands:
 		selection = []string{"--hosts", "local"} // results do not record the hosts
 	case k.Mode == "long-running" && strings.Contains(k.Benchmark, "/clients="): // the SQL load is the search for leaks
 		selection = []string{"--only", "leaks"}
@@ -70,8 +66,7 @@ func validateFlags(k Key) (flags []string) {
 	for _, part := range parts[1:] {
 		name, value, _ := strings.Cut(part, "=")
 		flag := map[string]string{"nodes": "--nodes", "clients": "--clients", "rtt": "--latency"}[name]
-		// Three nodes are the default, and the scaling by hosts chooses its own sizes.
-		if flag != "" && part != "nodes=3" && function != benchtext.ProcessScaling {
+		if flag != "" && part != "nodes=3" { // the default
 			flags = append(flags, flag, value)
 		}
 	}

@@ -54,14 +54,15 @@ var units = []Unit{
 	{"load-cv", "lower"},
 	{"load-max", "lower"},
 	// A cluster, compared with as many nodes in clusters of three.
-	{"efficiency", "higher"}, // operations per node and CPU time of the busiest node, relative to theirs
-	{"node-loss", "lower"},   // the share of the efficiency that each added node has cost
-	{"calls/op", "lower"},    // between nodes
-	{"commands/op", "lower"}, // applied by all replicas
-	{"wakeups/op", "lower"},  // of threads
-	{"cpu-ratio", "lower"},   // of all nodes per operation, relative to theirs
-	{"wakeup-ratio", "lower"},
-	{"reference-busy", "lower"}, // share of the machine's CPUs that the clusters of three used
+	{"efficiency", "higher"},      // operations per node and CPU time of the busiest node, relative to theirs
+	{"mean-efficiency", "higher"}, // the same by the CPU time of all nodes
+	{"self-efficiency", "higher"}, // these two for one half of the clusters of three, relative to the other
+	{"self-mean-efficiency", "higher"},
+	{"node-loss", "lower"},          // the share of the efficiency that each added node has cost
+	{"calls/op", "lower"},           // between nodes
+	{"reference-calls/op", "lower"}, // in the clusters of three
+	{"commands/op", "lower"},        // applied by all replicas
+	{"leader-changes", "lower"},     // during all samples of the mix; unlike elections they are a result and no disturbance
 	// Utilization of the machines in a model.
 	{"cpu-busy", "lower"},
 	{"disk-busy", "lower"},

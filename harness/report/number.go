@@ -79,7 +79,7 @@ func formatNumber(v float64, unit string) Number {
 var shares = []string{
 	"share", "peak-share", "load-cv", "dip", "uneven", "uneven-before", "partial-share", "transfer-share", "merge-share",
 	"memory-share", "heap-growth", "goroutine-growth", "file-growth", "cost-growth", "wait-growth", "growth", "read-share", "core-share",
-	"efficiency", "node-loss", "cpu-busy", "disk-busy", "clients-busy", "reference-busy", "other-cpu", "cpu-throttled",
+	"efficiency", "mean-efficiency", "self-efficiency", "self-mean-efficiency", "node-loss", "cpu-busy", "disk-busy", "clients-busy", "other-cpu", "cpu-throttled",
 }
 
 // isNanoseconds reports whether a unit is in nanoseconds.
@@ -143,9 +143,9 @@ var titles = map[string]string{
 	"heap-B/replica": "heap per replica", "peak-heap-B": "peak heap", "peak-log-B": "peak log", "load-cv": "variation of load",
 	"load-max": "busiest node over the mean", "rss-B": "resident memory", "memory-limit-B": "memory limit", "memory-share": "memory over its limit",
 	"busiest-cpu-ns/op": "CPU of the busiest node", "cpu-busy": "CPU utilization", "disk-busy": "disk utilization", "clients-busy": "CPU utilization of the clients",
-	"other-cpu": "CPU of other programs", "cpu-throttled": "throttled periods", "cpu-quota": "CPU quota", "cpu-ratio": "CPU over the reference",
-	"reference-busy": "CPU utilization of the reference",
-	"wakeup-ratio":   "wake-ups over the reference", "wakeups/op": "wake-ups", "node-loss": "loss per added node", "p99-all-ns": "p99 with failures",
+	"other-cpu": "CPU of other programs", "cpu-throttled": "throttled periods", "cpu-quota": "CPU quota",
+	"mean-efficiency": "efficiency of all nodes", "self-efficiency": "reference against itself", "self-mean-efficiency": "reference against itself, all nodes",
+	"reference-calls/op": "calls of the reference", "leader-changes": "leader changes", "node-loss": "loss per added node", "p99-all-ns": "p99 with failures",
 	"verified-ops": "verified operations", "offered-ops/s": "offered rate", "capacity-ops/s": "capacity", "capacity-limit-ops/s": "bound of the capacity",
 	"virtual-ns/op": "virtual time", "cpu-ns/node-s": "CPU per node and second", "beats/node-s": "heartbeats per node and second",
 	"frames/pair-beat": "frames per pair and heartbeat", "core-share": "CPUs in use",

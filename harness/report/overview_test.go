@@ -38,14 +38,12 @@ func curvesOf(s scalingStudy) (text string) {
 func TestScalingPrefersProcessesToTheModel(t *testing.T) {
 	for _, c := range []struct{ lines, want string }{
 		{"", "model: 3=1.00 10=0.80 50=0.90\n"},
-		{"ProcessScaleOut/mix=reads/nodes=3 1 1 efficiency", "model: 3=1.00 10=0.80 50=0.90\n"}, // one size is no curve
+		{"ProcessScaleOut/mix=reads/nodes=12 1 0.8 efficiency", "reads: 3=1.00 12=0.80\n"},
 		{"ProcessTransactions/nodes=3 1 10 ops/s\nProcessTransactions/nodes=6 1 10 ops/s", "model: 3=1.00 10=0.80 50=0.90\n"},
-		{"ProcessScaling/nodes=6 1 450 ops/s\nProcessScaling/nodes=3 1 300 ops/s", "measured: 3=1.00 6=0.75\n"},
-		{"ProcessScaling/cpus=shared/nodes=3 1 9 ops/s 100 busiest-cpu-ns/op\nProcessScaling/cpus=shared/nodes=6 1 9 ops/s 80 busiest-cpu-ns/op", "measured: 3=1.00 6=0.62\n"},
 		{
-			"ProcessScaleOut/mix=a/nodes=3 1 0.9 efficiency\nProcessScaleOut/mix=b/nodes=3 1 1.1 efficiency\n" +
+			"ProcessScaleOut/mix=a/nodes=6 1 0.9 efficiency\nProcessScaleOut/mix=b/nodes=6 1 1.1 efficiency\n" +
 				"ProcessScaleOut/mix=a/nodes=12 1 0.7 efficiency\nProcessScaleOut/mix=b/nodes=12 1 1.2 efficiency",
-			"a: 3=0.90 12=0.70\nb: 3=1.10 12=1.20\n",
+			"a: 3=1.00 6=0.90 12=0.70\nb: 3=1.00 6=1.10 12=1.20\n",
 		},
 	} {
 		text := modelResults + "pkg: " + benchtext.ProcessPackage + "\n"

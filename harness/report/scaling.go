@@ -73,7 +73,7 @@ func sortBySize(cases []Case) {
 // throughput says nothing about scaling.
 func (m *Model) addScaling() {
 	for _, want := range []struct{ pkg, name string }{
-		{benchtext.ProcessPackage, benchtext.ProcessScaling}, {benchtext.ProcessPackage, benchtext.ProcessScaleOut}, {scalePackage, "Scaling"},
+		{benchtext.ProcessPackage, benchtext.ProcessScaleOut}, {scalePackage, "Scaling"},
 	} {
 		for _, f := range m.Floors {
 			for i := range f.Benchmarks {
@@ -92,17 +92,10 @@ func studyOf(x *Benchmark) scalingStudy {
 	s := scalingStudy{Benchmark: x.Name, IsModel: isModel(x.Cases[0].Name)}
 	unit, isRelative := "ops/s", true
 	perNode := func(v, nodes float64) float64 { return v / nodes }
-	switch {
-	case s.IsModel:
-		s.Method = "A simulation in virtual time, with a machine for each node. Efficiency is the throughput per node, relative to the smallest cluster."
-	case x.Name == benchtext.ProcessScaleOut:
+	s.Method = "A simulation in virtual time, with a machine for each node. Efficiency is the throughput per node, relative to the smallest cluster."
+	if x.Name == benchtext.ProcessScaleOut {
 		unit, isRelative, perNode = "efficiency", false, func(v, _ float64) float64 { return v }
-		s.Method = "Processes on one machine, at an equal rate per node. Efficiency compares the busiest node's CPU time with that in clusters of three."
-	case strings.Contains(x.Cases[0].Name, "/cpus=shared/"):
-		unit, perNode = "busiest-cpu-ns/op", func(v, nodes float64) float64 { return 1 / v / nodes }
-		s.Method = "Processes that share their CPUs. Efficiency follows from the busiest node's CPU time per operation, relative to the smallest cluster."
-	default:
-		s.Method = "Processes with CPUs of their own. Efficiency is the throughput per node, relative to the smallest cluster."
+		s.Method = "Saturated processes. Efficiency compares the busiest node's CPU time per operation with that in clusters of three, which run at the same time."
 	}
 	for _, c := range x.Cases {
 		_, nodes := splitNodes(c.Name)
@@ -114,6 +107,9 @@ func studyOf(x *Benchmark) scalingStudy {
 		i := slices.IndexFunc(s.Curves, func(c scalingCurve) bool { return c.Name == name })
 		if i < 0 {
 			i, s.Curves = len(s.Curves), append(s.Curves, scalingCurve{Name: name})
+			if !isRelative { // the reference is the curve's first size
+				s.Curves[i].Points = []scalingPoint{{c.ID, 3, 1}}
+			}
 		}
 		s.Curves[i].Points = append(s.Curves[i].Points, scalingPoint{c.ID, nodes, perNode(q.Median, float64(nodes))})
 	}
@@ -134,7 +130,7 @@ func curveName(label string) string {
 	for _, part := range strings.Fields(label) {
 		switch key, value, _ := strings.Cut(part, "="); key {
 		case "nodes":
-		case "mix":
+		case "mix", "load":
 			words = append(words, value)
 		case "tables":
 			words = append(words, value+" tables")

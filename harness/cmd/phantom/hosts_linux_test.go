@@ -189,17 +189,18 @@ func TestNothingOutlivesAKilledController(t *testing.T) {
 	require.Equal(t, []string{kept}, remains(dir))
 }
 
+// measuredRow matches a line of validate that has a limit and a value. Any verdict is right on a machine that runs other tests.
+var measuredRow = regexp.MustCompile(`(?m)[<>]=? \d\S*( ms| %)? +\d.* (pass|miss|undecided)$`)
+
 // All rows are measured on processes, and the report has the resources of their hosts.
 func TestValidateOnLocalAgents(t *testing.T) {
 	slowtest.MarkLong(t)
 	dir, out := fakeHosts(t), t.TempDir()
-	screen, errs, status := phantom(t, clitest.NoGo, "validate", "--hosts", "local", "--generators", "local,local", "--latency", "1ms", "--mode", "quick", "--out", out)
-	require.Contains(t, []int{cli.StatusOK, cli.StatusMissing}, status, screen+errs) // a miss of a quick run is indicative
-	require.Len(t, regexp.MustCompile(`(?m)% +(pass|miss|within noise|busy machine)`).FindAllString(screen, -1), 13, screen)
-	require.Contains(t, screen, "(model)")
-	require.Contains(t, screen, "note: --hosts leaves out the scaling of transfers and reads")
-	require.Regexp(t, `vertical scaling .* half the .*\ntransactions .* %\n`, screen)
-	_, errs, status = phantom(t, clitest.NoGo, "check", filepath.Join(out, "results.txt"), "--baselines", "../../../testdata/baselines")
+	const flags = "--hosts local --generators local,local --latency 1ms --mode quick --nodes 3 --duration 1s"
+	screen, errs, _ := phantom(t, clitest.NoGo, append([]string{"validate", "--out", out}, strings.Fields(flags)...)...)
+	require.Len(t, measuredRow.FindAllString(screen, -1), 11, screen+errs)
+	require.NotContains(t, screen, "failed")
+	_, errs, status := phantom(t, clitest.NoGo, "check", filepath.Join(out, "results.txt"), "--baselines", "../../../testdata/baselines")
 	require.NotEqual(t, cli.StatusBadInput, status, errs)
 	var record struct {
 		Accounts []struct {
@@ -217,19 +218,19 @@ func TestValidateOnLocalAgents(t *testing.T) {
 	}
 	page, err := os.ReadFile(filepath.Join(out, "report.html"))
 	require.NoError(t, err)
-	for _, chart := range []string{"Busy CPUs", "Disk writes", "nodes that are down", "validate --hosts local --generators local,local --latency 1ms --mode quick", "Host 1: local"} {
+	for _, chart := range []string{"Busy CPUs", "Disk writes", "nodes that are down", "validate --hosts local --generators local,local --latency 1ms", "Host 1: local"} {
 		require.True(t, strings.Contains(string(page), chart), chart)
 	}
 	require.Empty(t, remains(dir))
 }
 
-// The smallest scale-out compares two clusters of three. Its short samples cannot decide the verdicts.
+// The smallest scaling compares six nodes with two clusters of three.
 func TestValidateScalesOut(t *testing.T) {
 	slowtest.Mark(t)
 	dir, out := fakeHosts(t), t.TempDir()
-	screen, errs, status := phantom(t, clitest.NoGo, "validate", "--mode", "quick", "--only", "scaling", "--nodes", "3", "--out", out)
-	require.Contains(t, []int{cli.StatusOK, cli.StatusMissing}, status, screen+errs)
-	require.Regexp(t, `(?m)^transfers, hashed +3 +\d+ %`, screen)
-	require.Regexp(t, `(?m)^reads, hashed +3 +\d+ %`, screen)
+	screen, errs, _ := phantom(t, clitest.NoGo, "validate", "--mode", "quick", "--only", "scaling", "--nodes", "6", "--duration", "1ms", "--out", out)
+	require.Len(t, measuredRow.FindAllString(screen, -1), 3, screen+errs)
+	require.Len(t, regexp.MustCompile(`(?m)^(hashed|default), .* 6( +\d+ %){5} `).FindAllString(screen, -1), 15, screen)
+	require.NotContains(t, screen, "failed")
 	require.Empty(t, remains(dir))
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"sync"
+	"time"
 )
 
 // An Invocation describes a process.
@@ -48,6 +49,7 @@ var (
 	startProcess  = operation[Invocation, int]("start")
 	signalProcess = operation[signalRequest, none]("signal")
 	awaitProcess  = operation[int, string]("wait") // how it has failed, or ""
+	readCPUTime   = operation[int, time.Duration]("cpu")
 	attachStdio   = streamOperation[int]("stdio")
 	attachStderr  = streamOperation[int]("stderr")
 )
@@ -79,6 +81,11 @@ func (h *Host) Run(cmd Invocation, stderr io.Writer) (*Process, error) {
 func (p *Process) Signal(s Signal) error {
 	_, err := signalProcess.call(context.Background(), p.host, signalRequest{p.PID, s})
 	return err
+}
+
+// CPUTime returns what the process has used, without waking it. It is 0 if the process has ended or the host is not Linux.
+func (p *Process) CPUTime(ctx context.Context) (time.Duration, error) {
+	return readCPUTime.call(ctx, p.host, p.PID)
 }
 
 // Wait waits until the process has exited and its standard error is copied, and closes its Stdout. It returns an error unless the status was 0.

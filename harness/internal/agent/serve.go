@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/disk"
+	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 )
 
 // A server is the state of an agent.
@@ -88,6 +89,7 @@ func (s *server) routes() *http.ServeMux {
 	startProcess.serve(mux, s.start)
 	signalProcess.serve(mux, s.signal)
 	awaitProcess.serve(mux, s.wait)
+	readCPUTime.serve(mux, func(_ context.Context, pid int) (time.Duration, error) { return machineload.ProcessTime(pid), nil })
 	attachStdio.serve(mux, s.attachStdio)
 	attachStderr.serve(mux, s.attachStderr)
 	dialFrom.serve(mux, serveDial)

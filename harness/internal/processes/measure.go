@@ -29,10 +29,9 @@ import (
 type session struct {
 	*validate.ProcessPlan
 
-	generators     agent.Hosts
-	clientsPerNode int // that saturate the smallest cluster of the scaling
-	text           strings.Builder
-	results        validate.ProcessResults
+	generators agent.Hosts
+	text       strings.Builder
+	results    validate.ProcessResults
 }
 
 // A bed is a cluster that a session has started, on this machine or on hosts.
@@ -94,16 +93,16 @@ func (s *session) measureClusters(ctx context.Context, c *cli.Console) (err erro
 	if s.results.Failure == nil {
 		s.measureStorage(ctx)
 	}
-	if s.results.Failure == nil && s.Includes(validate.ProcessScaleOut) {
+	if s.results.Failure == nil && len(s.ScaleOut.Sizes) > 0 {
 		s.results.ScaleOutFailure = s.measureScaleOut(ctx)
 	}
 	return nil
 }
 
-// measureLayout measures the cluster that the parameters describe, and the scaling. An error says that it has not begun.
+// measureLayout measures the cluster that the parameters describe. An error says that it has not begun.
 func (s *session) measureLayout(ctx context.Context, c *cli.Console) error {
 	s.begin(validate.ClusterPart)
-	b, err := s.start(ctx, c, s.Layout, s.mostNodes)
+	b, err := s.start(ctx, c, s.Layout)
 	if err != nil {
 		return err
 	}
@@ -119,11 +118,6 @@ func (s *session) measureLayout(ctx context.Context, c *cli.Console) error {
 	err = b.blame(ctx, b.measureAll(ctx))
 	s.results.Timeline = b.timeline.finish()
 	b.Close()
-	if err == nil && !s.OnlySQL && len(s.Only) == 0 {
-		s.results.HasBegunScaling = true
-		s.begin(validate.ScalingPart)
-		err = s.measureScaling(ctx, b.Hosts)
-	}
 	s.results.Failure = err
 	return nil
 }
@@ -154,17 +148,17 @@ const (
 	loadWindow = time.Second
 )
 
-func (s *session) start(ctx context.Context, c *cli.Console, l agent.Layout, mostNodes func(agent.Hosts) int) (*bed, error) {
+func (s *session) start(ctx context.Context, c *cli.Console, l agent.Layout) (*bed, error) {
 	s.Progress(fmt.Sprintf("starting %d nodes", l.Size()))
 	flags := []string{"--" + server.TestLoadFlag, "--buckets", fmt.Sprint(bucketsPerNode * l.Size()), "--load-window", loadWindow.String()}
 	if s.Soak > 0 {
 		flags = append(flags, "--memory", fmt.Sprint(soakMemoryBytes(s.DataBytes)))
 	}
-	cluster, err := testbed.StartCluster(ctx, c, faults.Options{Layout: l, MostNodes: mostNodes, Generators: s.generators, Flags: flags}, s.Program)
+	cluster, err := testbed.StartCluster(ctx, c, faults.Options{Layout: l, Generators: s.generators, Flags: flags}, s.Program)
 	return &bed{session: s, Cluster: cluster, shop: shop{name: "shop", dataBytes: s.DataBytes, isSharded: true}}, err
 }
 
-// measureAll measures all cases but the scaling by nodes. The layers come last, because they leave shards and registered nodes behind.
+// measureAll measures all cases of one cluster. The layers come last, because they leave shards and registered nodes behind.
 func (b *bed) measureAll(ctx context.Context) error {
 	if slices.Contains(b.Only, validate.ProcessOverload) && !b.OnlySQL {
 		return b.measureOverload(ctx)
@@ -187,7 +181,7 @@ func (b *bed) measureAll(ctx context.Context) error {
 	if err == nil && b.Includes(validate.ProcessOverload) {
 		err = b.measureOverload(ctx)
 	}
-	if err == nil {
+	if err == nil && b.HasVertical() {
 		err = b.measureVertical(ctx)
 	}
 	if err == nil && !b.OnlySQL {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
@@ -98,12 +99,18 @@ func (b *bed) meter(ctx context.Context, l loop) (*loadtest.Result, figures, err
 }
 
 func (s *session) writeLine(name string, operations int64, values figures) {
+	s.text.WriteString(s.line(name, operations, values))
+}
+
+// line returns a sample as benchmark text.
+func (s *session) line(name string, operations int64, values figures) string {
 	if s.results.NotDurable != nil {
 		values[benchtext.NotDurableUnit] = 1
 	}
-	fmt.Fprintf(&s.text, "Benchmark%s\t%d", name, operations)
+	var text strings.Builder
+	fmt.Fprintf(&text, "Benchmark%s\t%d", name, operations)
 	for _, unit := range sorting.Keys(values) {
-		fmt.Fprintf(&s.text, "\t%.5g %s", values[unit], unit)
+		fmt.Fprintf(&text, "\t%.5g %s", values[unit], unit)
 	}
-	s.text.WriteString("\n")
+	return text.String() + "\n"
 }

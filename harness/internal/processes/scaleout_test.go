@@ -1,7 +1,6 @@
 package processes
 
 import (
-	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -10,85 +9,82 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/monitor"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
 func TestSmallMachineLeavesSizesOut(t *testing.T) {
-	sizes := []int{3, 6, 12, 25, 50}
+	sizes := []int{6, 12, 25, 50}
 	for _, c := range []struct {
-		cpus      int
-		available int64
-		fitting   int
-		why       string
+		machines
+
+		sizes int
+		why   string
 	}{
-		{2, 16 << 30, 5, "^$"},
-		{1, 16 << 30, 4, "leaves out 50 nodes and more: its 101 processes need 2 CPUs"},
-		{8, 2 << 30, 2, "leaves out 12 nodes and more"},
-		{8, 0, 3, "leaves out 25 nodes and more"},
-		{8, 1 << 20, 0, "leaves out 3 nodes and more"},
+		{machines{2, 16 << 30}, 4, "^$"},
+		{machines{1, 16 << 30}, 3, "^50 nodes and their reference need 2 CPUs"},
+		{machines{8, 2 << 30}, 1, "^12 nodes"},
+		{machines{8, 1 << 20}, 0, "^6 nodes"},
 	} {
-		fitting, why := fittingSizes(sizes, c.cpus, c.available)
-		require.Equal(t, sizes[:c.fitting], fitting)
+		fitting, why := c.fitting(sizes)
+		require.Equal(t, sizes[:c.sizes], fitting)
 		require.Regexp(t, c.why, why)
 	}
 }
 
-// sideWith returns a side that has done ten operations for each node, with some CPU seconds and 40 messages of calls on each.
-func sideWith(seconds ...float64) side {
-	u, latency := usage{elapsed: time.Second}, new(measure.Histogram)
-	for _, cpu := range seconds {
-		metrics := func(scale float64) map[string]float64 {
-			return map[string]float64{
-				monitor.UserMetric: scale * cpu, monitor.SystemMetric: 0, callsMetric: scale * 40, commandsMetric: 0, syncsMetric: 0, monitor.ElectionsMetric: 0,
-				wakeupsMetric: scale * 100 * cpu,
-			}
-		}
-		u.before, u.after = append(u.before, metrics(1)), append(u.after, metrics(2))
-		for range 10 {
+// sampleWith returns a sample of a cluster and of two clusters of three. Each node has done ten operations. Those of the cluster have used
+// some CPU time, and the others 100.
+func sampleWith(cpu ...int64) fleetSample {
+	s := fleetSample{cpu: append(cpu, slices.Repeat([]int64{100}, 2*referenceNodes)...)}
+	for _, nodes := range []int{len(cpu), referenceNodes, referenceNodes} {
+		latency := new(measure.Histogram)
+		for range 10 * nodes {
 			latency.Record(time.Millisecond)
 		}
+		s.results = append(s.results, &loadtest.Result{Latency: latency, Elapsed: time.Second})
 	}
-	return side{u, &loadtest.Result{Latency: latency, Elapsed: time.Second}}
+	return s
 }
 
-func TestBusiestNodeDecidesTheEfficiency(t *testing.T) {
-	reference := sideWith(1, 1, 1, 1, 1, 1) // its size need not be the same
-	even, hot := sideWith(1, 1, 1, 1, 1).figures(reference), sideWith(2, 0.75, 0.75, 0.75, 0.75).figures(reference)
-	require.InDelta(t, 1, even[validate.EfficiencyUnit], 1e-9)
-	require.InDelta(t, 2, even[validate.CallsUnit], 1e-9)
-	require.InDelta(t, even["cpu-ns/op"], hot["cpu-ns/op"], 1)
-	require.InDelta(t, 0.5, hot[validate.EfficiencyUnit], 1e-9)
-	require.InDelta(t, 0.5, hot["load-cv"], 1e-9)
-	require.InDelta(t, 1, hot[validate.CPURatioUnit], 1e-9)
-	costly := sideWith(2, 2, 2).figures(reference)
-	require.InDelta(t, 2, costly[validate.CPURatioUnit], 1e-9)
-	require.InDelta(t, 6/float64(runtime.GOMAXPROCS(0)), costly[validate.ReferenceUnit], 1e-9)
-	require.InDelta(t, 20, costly[validate.WakeupsUnit], 1e-9)
-	require.InDelta(t, 2, costly[validate.WakeupRatioUnit], 1e-9)
+func TestEfficienciesOfASample(t *testing.T) {
+	for name, c := range map[string]struct {
+		samples                []fleetSample
+		all, busiest, variance float64 // of the first sample
+	}{
+		"linear":          {[]fleetSample{sampleWith(100, 100, 100, 100, 100)}, 1, 1, 0},
+		"costly":          {[]fleetSample{sampleWith(125, 125, 125, 125, 125)}, 0.8, 0.8, 0},
+		"one hot node":    {[]fleetSample{sampleWith(200, 75, 75, 75, 75)}, 1, 0.5, 0.5},
+		"it is hot later": {[]fleetSample{sampleWith(200, 75, 75, 75, 75), sampleWith(75, 300, 75, 75, 75)}, 1, 100.0 / 75, 0.5},
+	} {
+		values := divide(c.samples, 5).figures(0, efficiencyAt{})
+		for unit, want := range map[string]float64{
+			validate.MeanEfficiencyUnit: c.all, validate.EfficiencyUnit: c.busiest, "load-cv": c.variance, validate.OwnEfficiencyUnit: 1, validate.OwnMeanEfficiencyUnit: 1,
+		} {
+			require.InDelta(t, want, values[unit], 1e-9, "%s: %s", name, unit)
+		}
+	}
 }
 
-// A cluster that falls behind is judged. If its reference does, the machine is too small for the rate.
-func TestOnlyAnOverloadedReferenceVoidsASample(t *testing.T) {
-	behind := sideWith(1, 1, 1)
-	behind.result.Overloaded = "it fell behind"
-	require.NotContains(t, behind.figures(sideWith(1, 1, 1)), "invalid")
-	require.Contains(t, sideWith(1, 1, 1).figures(behind), "invalid")
+func TestReferenceIsComparedWithItself(t *testing.T) {
+	s := sampleWith(100, 100, 100, 100, 100, 100)
+	s.cpu[len(s.cpu)-1] = 130
+	values := divide([]fleetSample{s}, 6).figures(0, efficiencyAt{})
+	require.InDelta(t, 1.1, values[validate.OwnMeanEfficiencyUnit], 1e-9)
+	require.InDelta(t, 1.3, values[validate.OwnEfficiencyUnit], 1e-9)
+}
+
+func TestCountsAreThoseOfAllSamples(t *testing.T) {
+	var u usage
+	for _, messages := range []float64{80, 80, 80, 80, 40, 40, 40, 40, 40, 40} {
+		u.before = append(u.before, map[string]float64{callsMetric: 7, commandsMetric: 7, syncsMetric: 7})
+		u.after = append(u.after, map[string]float64{callsMetric: 7 + messages, commandsMetric: 67, syncsMetric: 17})
+	}
+	s := sampleWith(1, 1, 1, 1)
+	want := figures{validate.CallsUnit: 2, validate.ReferenceCallsUnit: 1, validate.CommandsUnit: 3, "fsyncs/op": 0.5}
+	require.Equal(t, want, divide([]fleetSample{s, s}, 4).counts(u))
 }
 
 func TestLossPerAddedNode(t *testing.T) {
-	require.Zero(t, efficiencyAt{3, 0.5}.lossSince(efficiencyAt{}))
-	require.Zero(t, efficiencyAt{6, 1.1}.lossSince(efficiencyAt{3, 1}))
-	require.InDelta(t, 0.1, efficiencyAt{6, 0.56}.lossSince(efficiencyAt{3, 0.8}), 1e-9)
-}
-
-func TestEachBucketHasABranch(t *testing.T) {
-	branches := branchesByBucket(100)
-	slices.Sort(branches)
-	require.Len(t, slices.Compact(branches), 100)
-	require.Positive(t, branches[0])
-	for _, kind := range []validate.Tables{validate.HashedTables, validate.DefaultTables} {
-		_, err := bankWorkload("bank", kind, 100)
-		require.NoError(t, err)
-	}
+	require.Zero(t, efficiencyAt{6, 1.1}.lossSince(efficiencyAt{}))
+	require.InDelta(t, 0.1, efficiencyAt{6, 0.729}.lossSince(efficiencyAt{}), 1e-9)
+	require.InDelta(t, 0.5, efficiencyAt{8, 0.2}.lossSince(efficiencyAt{6, 0.8}), 1e-9)
 }

@@ -16,7 +16,6 @@ const (
 	shardsMetric    = "phantomdb_shards"
 	commandsMetric  = "phantomdb_commands_applied_total"
 	snapshotsMetric = "phantomdb_snapshots_received_total"
-	wakeupsMetric   = "phantomdb_context_switches_voluntary_total"
 	// callsMetric counts the requests and the replies that a node has sent.
 	callsMetric = `phantomdb_wire_messages_total{class="calls",way="out"}`
 )

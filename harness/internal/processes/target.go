@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
@@ -78,10 +79,17 @@ const warmUp = 500 * time.Millisecond
 // interleave warms some cases up, and measures their samples interleaved, so that a short disturbance cannot reach all of one.
 func (s *session) interleave(ctx context.Context, t target, cases map[string]loop) error {
 	err := s.warm(ctx, cases)
-	for i := 0; err == nil && i < s.Samples; i++ {
-		_, err = s.measureRound(ctx, t, cases, i, s.Samples)
+	for i := 0; err == nil && len(cases) > 0; i++ {
+		_, err = s.measureRound(ctx, t, cases, i, max(s.Samples, i+1))
+		cases = maps.Clone(cases)
+		maps.DeleteFunc(cases, func(name string, _ loop) bool { return !s.needsSample(name, i+1, s.Samples) })
 	}
 	return err
+}
+
+// needsSample reports whether a case that has some samples gets another one. It gets more than planned while it is near a limit.
+func (s *session) needsSample(name string, taken, planned int) bool {
+	return taken < planned || (taken < validate.MostSamples(planned) && s.IsNearLimit(name, s.text.String()))
 }
 
 func (s *session) warm(ctx context.Context, cases map[string]loop) error {
@@ -103,11 +111,18 @@ func (s *session) measureRound(ctx context.Context, t target, cases map[string]l
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
-		if 100*x.Errors.Total() > x.Done() && s.results.Errors[name] == "" {
-			s.results.Errors[name] = result.DescribeErrors(x.Errors)
-		}
+		s.noteErrors(name, x)
 		s.writeLine(name, x.Done(), values)
 		all[name] = values
 	}
 	return all, nil
+}
+
+func hasManyErrors(x *loadtest.Result) bool { return 100*x.Errors.Total() > x.Done() }
+
+// noteErrors describes the errors of the first sample of a case that has many.
+func (s *session) noteErrors(name string, x *loadtest.Result) {
+	if hasManyErrors(x) && s.results.Errors[name] == "" {
+		s.results.Errors[name] = result.DescribeErrors(x.Errors)
+	}
 }

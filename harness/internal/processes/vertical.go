@@ -128,3 +128,18 @@ func (b *bed) divideMemory(ctx context.Context, nodes []nodeload.Reply, divisor 
 	}
 	return b.withClients(ctx, "transactions", b.Clients, func(c *sqlCase) error { return b.spreadLeaders(ctx, c) })
 }
+
+// clientsPerCPU keep a CPU busy while some of them wait for a sync or for a node nearby.
+const clientsPerCPU = 8
+
+// cpusPerNode counts the CPUs of each machine once.
+func (b *bed) cpusPerNode() int {
+	machines, sum := map[string]bool{}, 0
+	for _, h := range b.Hosts {
+		if !machines[h.Machine] {
+			sum += h.CPUs
+		}
+		machines[h.Machine] = true
+	}
+	return max(sum/len(b.Nodes), 1)
+}

@@ -37,11 +37,7 @@ func StartCluster(ctx context.Context, c *cli.Console, o faults.Options, program
 		err = checkDisks(hosts)
 	}
 	if o.Hosts.HasRemote() || slices.ContainsFunc(o.Generators, func(h *agent.Host) bool { return !h.IsLocal() }) {
-		most := o.Size()
-		if o.MostNodes != nil {
-			most = max(most, o.MostNodes(hosts))
-		}
-		err = errors.Join(err, f.openNetwork(ctx, most, o.FirstPort(), clientHosts(o)))
+		err = errors.Join(err, f.openNetwork(ctx, o.Size(), o.FirstPort(), clientHosts(o)))
 	}
 	stop := context.AfterFunc(ctx, hosts.Close) // a node may wait for others for ever
 	for err == nil && len(f.Nodes) < o.Size() {

@@ -19,11 +19,13 @@ const (
 	ProcessIdle     = "ProcessIdle"
 )
 
+// ProcessRandomKeys has the cases of the scaling that no baseline judges. They run with those of ProcessScaleOut.
+const ProcessRandomKeys = "ProcessRandomKeys"
+
 // The benchmarks of validate that only run with --hosts.
 const (
 	ProcessClusterOps = "ProcessClusterOps"
 	ProcessCommands   = "ProcessCommands"
-	ProcessScaling    = "ProcessScaling"
 )
 
 // RowGroups has the benchmark behind each word of validate's --only.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -19,6 +20,16 @@ func Read() Reading {
 		return Reading{}
 	}
 	return parseStat(string(text), allowed.IsSet, user+system)
+}
+
+// ProcessTime returns the CPU time of a process, and 0 if it has ended. It is exact, while /proc counts in ticks of 10 ms.
+func ProcessTime(pid int) time.Duration {
+	const byScheduler = 2
+	var used unix.Timespec
+	if pid <= 0 || unix.ClockGettime(int32(^pid<<3|byScheduler), &used) != nil { // the result of clock_getcpuclockid(3)
+		return 0
+	}
+	return time.Duration(used.Nano())
 }
 
 // AvailableBytes returns the memory that new processes can take from the machine and from its control group, 0 if that is unknown.

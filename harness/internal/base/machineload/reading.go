@@ -56,11 +56,6 @@ func (r Reading) Times() (busy, all time.Duration, processors int) {
 	return r.own + r.others, r.total, r.processors
 }
 
-// ProcessTime returns the CPU time of a process, and 0 if it has ended or the system is not Linux.
-func ProcessTime(pid int) time.Duration {
-	return readProcess(pid).own
-}
-
 // FamilyTime returns the CPU time of the parent of a process and of all its children, also those that have ended. It is 0 unless the parent
 // has a name, which guards against the pid of another namespace.
 func FamilyTime(pid int, name string) time.Duration {

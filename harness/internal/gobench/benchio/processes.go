@@ -18,8 +18,8 @@ var processBaselines string
 // EndToEnd begins the name of a baseline on processes where that of its layer is judged too.
 const EndToEnd = "end-to-end-"
 
-// ModelErrorHint says where a scaling curve in virtual time is compared with real processes.
-const ModelErrorHint = "phantom validate states this model's error against real processes, in the note on its efficiency"
+// ModelHint says where the scaling of real processes is measured, for a curve in virtual time.
+const ModelHint = "real processes scale worse than this model: phantom validate measures them"
 
 // ProcessBaselines returns the baselines of phantom validate on processes. Their benchmarks lack the parameters of a run.
 func ProcessBaselines() ([]*baseline.Entry, error) {
@@ -54,7 +54,7 @@ func DefaultBaselines(set *results.Set) (all []*baseline.Entry, unjudged int, _ 
 			if r.Samples[0].Base != function {
 				continue
 			}
-			if namesCase { // those of the scaling stay missing, because only validate has their model
+			if namesCase {
 				all = append(all, e)
 				break
 			}

@@ -127,9 +127,9 @@ func (s *source) Values(key string) (list []string) {
 	return list
 }
 
-// Validation judges the results of phantom validate. The baselines are beside their directory.
-func (s *source) Validation() (*validate.Stored, error) {
-	return validate.JudgeStored(s.set, filepath.Join(filepath.Dir(s.path), "..", "baselines"))
+// Validation returns the table of phantom validate for its results. The baselines are beside their directory.
+func (s *source) Validation() (string, error) {
+	return validate.StoredTable(s.set, filepath.Join(filepath.Dir(s.path), "..", "baselines"))
 }
 
 // Key returns the value of a key in the name.
@@ -169,13 +169,6 @@ func (b *benchmark) First(unit string) (float64, error) {
 		return 0, err
 	}
 	return values[0], nil
-}
-
-// PerNode returns the median of a unit, divided by the nodes in the name.
-func (b *benchmark) PerNode(unit string) (float64, error) {
-	median, err := b.Median(unit)
-	nodes, nodesErr := strconv.ParseFloat(b.Key("nodes"), 64)
-	return median / nodes, cmp.Or(err, nodesErr)
 }
 
 func (b *benchmark) values(unit string) (list []float64, err error) {

@@ -44,7 +44,7 @@ assuming that
   - a capacity of fewer than 6 samples is their median, else the lower end of its interval
   - the load is like the measured one, in kind and in size
   - the capacity is that of 3 machines, and grows as in S/time=virtual/nodes=* with 3, 6, 12 nodes
-  - that curve holds, although it is a model: phantom validate states this model's error against real processes, in the note on its efficiency
+  - that curve holds, although it is a model: real processes scale worse than this model: phantom validate measures them
   - with one node down the others are used to 80 %
   - the trend and the cycles of the load go on
 `, out)
@@ -207,19 +207,4 @@ func TestPlanForecastsAMetric(t *testing.T) {
 	_, errs, status = phantom(t, clitest.NoGo, "plan", "--forecast", f[0], "--horizon", "30d")
 	require.Equal(t, 3, status)
 	require.Contains(t, errs, "the history supports one from 2026-05-11T00:00:00Z up to 2026-05-15T23:00:00Z")
-}
-
-// The cases of a scale-out have the same benchmark and sizes, and very different curves.
-func TestCasesOfAScaleOutAreNotMixed(t *testing.T) {
-	const cases = `BenchmarkProcessScaleOut/mix=transfers/nodes=3 100 400 busiest-cpu-ns/op
-BenchmarkProcessScaleOut/mix=cross-shard/nodes=3 100 400 busiest-cpu-ns/op
-BenchmarkProcessScaleOut/mix=transfers/nodes=12 100 100 busiest-cpu-ns/op
-BenchmarkProcessScaleOut/mix=cross-shard/nodes=12 100 400 busiest-cpu-ns/op
-PASS
-`
-	f := benchtest.Files(t, benchtest.Head+benchtest.Capacity, benchtest.Head+cases)
-	out, errs, status := phantom(t, clitest.NoGo, "plan", f[0], "--machines", "3", "--scaling", f[1], "--target", "20000")
-	require.Equal(t, cli.StatusOK, status, out+errs)
-	require.Contains(t, out, "mix=transfers with 3, 12 nodes")
-	require.NotContains(t, out, "model")
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -28,20 +29,23 @@ func findNodeCurve(set *results.Set) (*nodeCurve, error) {
 	for _, row := range set.Rows() {
 		script, _ := row.Samples[0].Key("script")
 		script = cmp.Or(script, row.Samples[0].Base)
-		if _, hasCases := row.Samples[0].Key("mix"); hasCases { // each is a curve of its own, and the first has the transfers
-			script, _, _ = strings.Cut(row.Name, "/nodes=")
-		}
 		size, _ := row.Samples[0].Key("nodes")
 		nodes, _ := strconv.Atoi(size)
-		if busiest := row.Median("busiest-cpu-ns/op"); busiest > 0 && nodes > 0 {
+		work, start := 1e9/row.Median("busiest-cpu-ns/op"), map[int]float64{}
+		if mix, isScaling := row.Samples[0].Key("mix"); isScaling {
+			// Of validate's cases this one gains least from nodes. Its efficiency is relative to clusters of three.
+			if script != benchtext.ProcessRandomKeys || mix != "transfers" {
+				continue
+			}
+			script, _, _ = strings.Cut(row.Name, "/nodes=")
+			work, start[3] = float64(nodes)*row.Median("efficiency"), 3
+		}
+		if row.Median("busiest-cpu-ns/op") > 0 && nodes > 0 {
 			i := slices.IndexFunc(curves, func(c *nodeCurve) bool { return c.name == script })
 			if i < 0 {
-				i, curves = len(curves), append(curves, &nodeCurve{name: script, work: map[int]float64{}})
+				i, curves = len(curves), append(curves, &nodeCurve{name: script, work: start})
 			}
-			curves[i].work[nodes] = 1e9 / busiest
-			if cpus, _ := row.Samples[0].Key("cpus"); cpus == "own" { // phantom validate has measured it
-				curves[i].work[nodes] = row.Median("ops/s")
-			}
+			curves[i].work[nodes] = work
 		}
 	}
 	for _, c := range scale.Curves(set, nil) {
@@ -55,7 +59,7 @@ func findNodeCurve(set *results.Set) (*nodeCurve, error) {
 	}
 	curves = slices.DeleteFunc(curves, func(c *nodeCurve) bool { return len(c.work) < 2 })
 	if len(curves) == 0 {
-		return nil, errors.New("no scaling curve: expected the results of phantom scale, of phantom validate --hosts, or of phantom load with --rate and --metrics on clusters of two sizes or more")
+		return nil, errors.New("no scaling curve: expected the results of phantom scale, of phantom validate, or of phantom load with --rate and --metrics on clusters of two sizes or more")
 	}
 	return slices.MaxFunc(curves, func(a, b *nodeCurve) int { return len(a.work) - len(b.work) }), nil
 }

@@ -13,12 +13,14 @@ import (
 func TestCurveOfAValidation(t *testing.T) {
 	const text = `pkg: p
 BenchmarkProcessQueries/nodes=4/clients=20 9 70 ops/s 1e7 busiest-cpu-ns/op 3e7 cpu-ns/op
-BenchmarkProcessScaling/cpus=own/nodes=3 9 900 ops/s 1e6 busiest-cpu-ns/op 3e6 cpu-ns/op
-BenchmarkProcessScaling/cpus=own/nodes=6 9 1500 ops/s 5e5 busiest-cpu-ns/op 3e6 cpu-ns/op
+BenchmarkProcessScaleOut/load=tenants/mix=transfers/nodes=6 9 900 ops/s 1e6 busiest-cpu-ns/op 1 efficiency
+BenchmarkProcessScaleOut/load=tenants/mix=transfers/nodes=12 9 800 ops/s 1e6 busiest-cpu-ns/op 1 efficiency
+BenchmarkProcessRandomKeys/mix=reads/nodes=6 9 900 ops/s 1e6 busiest-cpu-ns/op 0.9 efficiency
+BenchmarkProcessRandomKeys/mix=reads/nodes=12 9 900 ops/s 1e6 busiest-cpu-ns/op 0.9 efficiency
+BenchmarkProcessRandomKeys/mix=transfers/nodes=6 9 900 ops/s 1e6 busiest-cpu-ns/op 0.75 efficiency
+BenchmarkProcessRandomKeys/mix=transfers/nodes=12 9 900 ops/s 1e6 busiest-cpu-ns/op 0.5 efficiency
 `
-	for cpus, want := range map[string]map[int]float64{"own": {3: 900, 6: 1500}, "shared": {3: 1000, 6: 2000}} {
-		curve, err := findNodeCurve(results.Read("results.txt", strings.NewReader(strings.ReplaceAll(text, "own", cpus))))
-		require.NoError(t, err)
-		require.Equal(t, want, curve.work)
-	}
+	curve, err := findNodeCurve(results.Read("results.txt", strings.NewReader(text)))
+	require.NoError(t, err)
+	require.Equal(t, &nodeCurve{name: "ProcessRandomKeys/mix=transfers", work: map[int]float64{3: 3, 6: 4.5, 12: 6}}, curve)
 }

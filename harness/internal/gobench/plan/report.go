@@ -198,7 +198,7 @@ func (s *planSpec) assumptions() []string {
 	if len(s.scaling) > 0 {
 		list = append(list, fmt.Sprintf("the capacity is that of %s, and grows as in %v", textfmt.Plural(s.machines, "machine"), s.curve))
 		if s.curve.isModel {
-			list = append(list, "that curve holds, although it is a model: "+benchio.ModelErrorHint)
+			list = append(list, "that curve holds, although it is a model: "+benchio.ModelHint)
 		}
 	}
 	if len(s.scaling) > 0 || s.machines >= slo.MinNodes {

@@ -62,7 +62,7 @@ func curveTitle(v *scale.Curve) string {
 func curveRemarks(v *scale.Curve, predict int) []string {
 	list := []string{"compared: " + v.Measure()}
 	if v.Virtual {
-		list = append(list, benchio.ModelErrorHint)
+		list = append(list, benchio.ModelHint)
 	}
 	last := v.Steps[len(v.Steps)-1]
 	var uses []string

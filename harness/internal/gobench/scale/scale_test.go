@@ -141,7 +141,7 @@ func TestScaleInVirtualTime(t *testing.T) {
 	require.Equal(t, "PHANTOM_MODE=standard", calls[0][0])
 	require.Subset(t, calls[0], []string{"-bench=^Benchmark(Scaling|Model)$", "-count=1", benchio.Module + "/harness/scale"})
 	require.Contains(t, out, "example.com/a S/time=virtual/nodes=* (a model: virtual time, a machine for each node)\n")
-	require.Contains(t, out, benchio.ModelErrorHint)
+	require.Contains(t, out, benchio.ModelHint)
 	require.Contains(t, out, "bottleneck at nodes=6: processors")
 	require.Contains(t, out, "example.com/a M/time=*/nodes=3: 2000 ops/CPU-s in virtual time, 2500 in real time: the model is off by -20 %\n")
 

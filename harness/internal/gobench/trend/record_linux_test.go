@@ -136,9 +136,9 @@ func TestNightStoresTheResultsOnProcesses(t *testing.T) {
 	}
 	require.Contains(t, units, "Put/disk=sync")
 	require.Contains(t, units["ProcessTransactions/nodes=3/clients=20"], "ops/s")
-	for name, tail := range map[string]string{"transfers/nodes=3": "max-ns", "transfers/nodes=12": "max-ns", "reads/nodes=12": "p99-ns"} {
-		want := []string{"efficiency", "cpu-ns/op", "busiest-cpu-ns/op", "load-cv", "calls/op", "commands/op", "fsyncs/op", "elections", "errors/op", tail}
-		require.ElementsMatch(t, want, units["ProcessScaleOut/tables=hashed/mix="+name], name)
+	for _, name := range []string{"transfers/nodes=6", "transfers/nodes=12", "reads/nodes=12"} {
+		want := []string{"efficiency", "mean-efficiency", "load-cv", "calls/op", "commands/op", "fsyncs/op", "leader-changes", "errors/op"}
+		require.ElementsMatch(t, want, units["ProcessScaleOut/tables=hashed/load=tenants/mix="+name], name)
 	}
 	require.Contains(t, readFile(t, filepath.Join(n.dir, "_artifacts/record/trend.html")), "ProcessScaleOut")
 }

@@ -26,13 +26,13 @@ func TestRegressionOnProcessesNamesValidate(t *testing.T) {
 		want              []string
 	}{
 		{"standard", "ProcessScaleOut/tables=hashed/mix=reads/nodes=25 ProcessScaleOut/tables=default/mix=reads/nodes=50", "calls/op", compare(" --only scaling --nodes 50")},
-		{"quick", "ProcessScaleOut/tables=hashed/mix=reads/nodes=12", "elections", compare(" --mode quick --only scaling --nodes 12")},
+		{"quick", "ProcessScaleOut/tables=hashed/mix=reads/nodes=12", "leader-changes", compare(" --mode quick --only scaling --nodes 12")},
 		{"stress", "ProcessSize/op=count", "cost-ratio", compare(" --mode stress --only size")},
 		{"standard", "ProcessTransactions/nodes=3/clients=20", "cpu-ns/op", compare(" --only end-to-end --clients 20")},
 		{"stress", "ProcessQueries/nodes=5/clients=64/rtt=2ms", "cpu-ns/op", compare(" --mode stress --only end-to-end --nodes 5 --clients 64 --latency 2ms")},
 		{"standard", "ProcessVertical/mix=transactions/resources=all", "cpu-ns/op", compare(" --only end-to-end")},
 		{"long-running", "ProcessQueries/nodes=3/clients=20", "cpu-ns/op", compare(" --mode long-running --only leaks --clients 20")},
-		{"standard", "ProcessScaling/cpus=own/nodes=12", "cpu-ns/op", compare(" --hosts local")},
+		{"standard", "ProcessRandomKeys/tables=hashed/mix=reads/nodes=12", "calls/op", compare(" --only scaling --nodes 12")},
 		{"standard", "ProcessCommands/nodes=6/clients=20", "cpu-ns/op", compare(" --hosts local --nodes 6 --clients 20")},
 		{"standard", "ProcessTransactions/clients=20", "cpu-ns/op", nil}, // a running cluster
 		{"quick", "Processes", "cpu-ns/op", []string{"go tool phantom gate abc0011 abc0012 --packages=./harness/cmd/phantom --bench='^BenchmarkProcesses$'"}},

@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -48,11 +49,12 @@ func TestBottleneckIsTheLargestPartOfTheAccount(t *testing.T) {
 		f.rates[ProcessTransactions], f.resources = 500, f.resources+" "+x.resources
 		f.ending.Accounts = map[string]Explained{ProcessTransactions: {x.account, &profile.Profile{}}}
 		o, _ := f.validate(t, x.args...)
-		_, advice, _ := strings.Cut(o.stdout, "\nbottleneck: transactions")
-		for _, want := range x.says {
-			require.Equal(t, 1, strings.Count(advice, want), "%s in %s", want, o.stdout)
-		}
 		r := o.record(t)
+		require.Contains(t, o.words(), "tightest: transactions")
+		require.Contains(t, o.words(), r.Bottleneck.Cause)
+		for _, want := range x.says {
+			require.Contains(t, fmt.Sprint(*r.Bottleneck, r.Recommendations), want)
+		}
 		require.Len(t, r.Accounts, 1, "both rows share it")
 		require.Equal(t, []any{x.account, []uint64{2}, "end"}, []any{r.Accounts[0].Account, r.Accounts[0].Nodes, r.Accounts[0].Statement})
 		require.FileExists(t, filepath.Join(o.dir, r.Accounts[0].Profile))
@@ -82,5 +84,5 @@ func TestLayersHaveTheAccountOfTheirProfiledRun(t *testing.T) {
 	require.Equal(t, "No part of the time stands out.", r.Bottleneck.Cause)
 	require.Empty(t, r.Recommendations[0].Gain)
 	require.Contains(t, r.Recommendations[0].Command, "Transactions")
-	require.Equal(t, 1, strings.Count(o.stdout, r.Recommendations[0].Action), "no action is recommended twice")
+	require.Equal(t, 1, strings.Count(fmt.Sprint(r.Recommendations), r.Recommendations[0].Action), "no action is recommended twice")
 }

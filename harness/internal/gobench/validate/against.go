@@ -108,8 +108,9 @@ func (v *validation) addChanges(r *record, set *results.Set) {
 		r.Against.Caution = "That run lacks the timed cases of this one: the parameters must be the same."
 	}
 	for _, x := range r.Rows {
-		if v.options.isDeployed() && x.Unit == "ops/s" && x.Verdict != baseline.Miss && x.Value != nil {
+		if v.options.isDeployed() && x.Unit == "ops/s" && x.finding.Verdict != baseline.Miss && x.Value != nil {
 			x.judgeChange(incomparable == "")
+			x.setVerdict(r.Indicative)
 		}
 	}
 }
@@ -128,16 +129,15 @@ func (c *change) hasLost() bool { return c != nil && c.Share != nil && *c.Share 
 
 // judgeChange makes the throughput of a deployment miss if it has regressed, and withdraws a pass if the two runs cannot tell.
 func (r *row) judgeChange(isComparable bool) {
-	switch c := r.Change; {
-	case isComparable && c.hasLost() && c.P != nil && *c.P < alpha && r.Verdict != baseline.Missing:
-		r.Verdict, r.Note = baseline.Miss, fmt.Sprintf("it has lost %s of its throughput since the earlier run, expected at most %s", percent(-*c.Share), percent(maxLoss))
-	case r.Verdict != baseline.Pass:
+	switch c, f := r.Change, &r.finding; {
+	case isComparable && c.hasLost() && c.P != nil && *c.P < alpha && f.Verdict != baseline.Missing:
+		f.Verdict, f.Note = baseline.Miss, fmt.Sprintf("it has lost %s of its throughput since the earlier run, expected at most %s", percent(-*c.Share), percent(maxLoss))
+	case f.Verdict != baseline.Pass:
 	case c == nil || !isComparable:
-		r.Verdict, r.Note = baseline.Missing, "it cannot be compared with the earlier run"
+		f.Verdict, f.Note = baseline.Missing, "it cannot be compared with the earlier run: measure both alike"
 	case c.hasLost():
-		r.Verdict, r.Note = baseline.Noise, "it may have regressed since the earlier run: measure both with a longer --duration"
+		f.Verdict, f.Note = baseline.Noise, "it may have regressed since the earlier run: measure both with a longer --duration"
 	}
-	r.finding.Verdict = r.Verdict
 }
 
 // whyIncomparable returns why the times of two runs differ even for the same code, "" if there is no such reason.

@@ -1,7 +1,6 @@
 package validate
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,43 +15,17 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 )
 
-// buildSuites builds the test binaries of some cases, and finds out what the cases are called with the options.
-func (v *validation) buildSuites(ctx context.Context, cases []benchmark) error {
+// buildSuites builds the test binaries of the suites, and finds out what their cases are called with the options.
+func (v *validation) buildSuites(ctx context.Context) error {
 	defer v.beginBuild(buildingSuites)()
-	v.addBenchmarks(cases)
+	cases := v.options.cases()
+	for _, b := range cases {
+		v.source.AddBenchmark(module, b.dir, b.function())
+	}
 	if err := v.compile(ctx); err != nil {
 		return err
 	}
 	return v.nameCases(ctx, cases)
-}
-
-// buildDuringStudy builds the scaling study, and runs its steps while it builds the other suites. The study keeps only one CPU busy, and a
-// build cannot disturb its virtual time.
-func (v *validation) buildDuringStudy(ctx context.Context, text *resultsText, steps []step) error {
-	if err := v.buildSuites(ctx, []benchmark{scaling}); err != nil {
-		return err
-	}
-	others := slices.DeleteFunc(v.options.cases(), func(b benchmark) bool { return b == scaling })
-	v.addBenchmarks(others)
-	building, cancel := context.WithCancel(ctx)
-	defer cancel()
-	built := make(chan error, 1)
-	go func() { built <- v.compile(building) }()
-	if err := v.runSteps(ctx, text, steps); err != nil {
-		cancel()
-		return cmp.Or(err, <-built) // the build writes to the scratch directory until it returns
-	}
-	defer v.beginBuild(buildingSuites)()
-	if err := <-built; err != nil {
-		return err
-	}
-	return v.nameCases(ctx, others)
-}
-
-func (v *validation) addBenchmarks(cases []benchmark) {
-	for _, b := range cases {
-		v.source.AddBenchmark(module, b.dir, b.function())
-	}
 }
 
 // compile builds the binaries of the added benchmarks that are not built yet.
@@ -113,9 +86,6 @@ func (v *validation) beginBuild(phase string) (end func()) {
 // parts of names, and a benchmark may derive others from them or bound them. Of equally close cases it takes the last,
 // because benchmarks list their standard case after its variations.
 func (o *options) nameOf(b benchmark, listed []string) (best string) {
-	if b.role == study {
-		return b.name
-	}
 	wanted := strings.Split(b.name, "/")
 	if b == commands && o.nodes > 0 {
 		wanted[slices.Index(wanted, "groups=60")] = fmt.Sprintf("groups=%d", 3*o.nodes)

@@ -46,32 +46,26 @@ func command(own stamp, others func(context.Context) float64, processes MeasureP
 	}
 }
 
-const help = `Validate runs the five suites (cluster management, consensus, distributed
-transactions, cross-shard queries, concurrent operations) and the scaling study.
-It judges mean latency and throughput of cluster operations, consensus commands,
-transactions, queries and cross-shard queries, with all nodes in one process. A model
-gives linear scaling up to 50 nodes, the loss per added node, and the variance of load.
-Six end-to-end rows measure transactions and queries by SQL, on three processes of
-this machine, which also run with half of their CPUs, and half of their memory if that
-is a limit. Further rows compare clusters of up to 50 processes with as many in
-clusters of three.
+const help = `Validate judges eleven baselines: mean latency and throughput of cluster operations,
+consensus commands, transactions and cross-shard queries, and the efficiency, the loss
+per added node and the variance of load of a growing cluster. It measures the layers
+with all nodes in one process, and transactions and queries also by SQL on three
+processes. For the scaling it saturates a cluster of up to 50 processes, or 12 in the
+quick mode, at the same time as equally many in clusters of three.
 
-It prints each row with its margin, then the bottleneck and up to three
-recommendations, and writes results.txt for benchstat, report.html and validation.json.
-Meanwhile standard error has the progress, and the rows that are already decided.
+It prints the verdict, the worst measurement of each baseline, and the tightest one
+with its cause. A baseline passes, misses, or is undecided for a reason that it names.
+All measurements are in report.html, validation.json, and results.txt for benchstat.
 It needs Go, and a C compiler for the fast SQL parser. In a clone of PhantomDB it
 measures the working tree or --revision, and elsewhere the source of its own version.
 
-The limits of times and rates apply to the standard mode, and a miss in another mode is
-only indicative. The stress mode also judges an overload, and data of five times the
-memory. The long-running mode judges leaks and drift, aged against fresh cost, and idle
-nodes. --only selects among these rows, the end-to-end rows and the scaling of
-processes. A time that misses its baseline while other programs keep the machine busy
-has the verdict "busy machine".
+The limits apply to the quick and the standard mode. The stress mode judges an
+overload, and data of five times the memory. The long-running mode judges leaks and
+drift, aged against fresh cost, and idle nodes. --only selects among these rows, the
+end-to-end rows and the scaling.
 
 With --hosts all rows are measured on processes of this binary: on other machines
-by ssh or in pods, or on this one with local. That needs no Go. Scaling beyond the
-hosts, or on shared CPUs, is marked as a model.
+by ssh or in pods, or on this one with local. That needs no Go.
 
 With the SQL addresses of a running cluster, one for each node, as arguments or in
 PHANTOM_TARGET, it judges the six rows that a client can measure. That needs no Go. It
@@ -93,10 +87,9 @@ Examples:
   {program} validate postgres://me@db1:5432/shop postgres://me@db2:5432/shop
   {program} validate postgres://me@db1:5432/shop --against before --out after
 
-Exit status: 0 if all rows that apply pass, in any mode; 1 if one is missed or a
-benchmark fails; 2 for bad input or hosts, or a source that does not build; 3 if none is
-missed and one is within noise, not measured or measured on a busy machine, and for an
-indicative miss; 130 after an interrupt.
+Exit status: 0 if all baselines pass; 1 if one misses or a benchmark fails; 2 for bad
+input or hosts, or a source that does not build; 3 if none misses and one is undecided;
+130 after an interrupt.
 `
 
 // A validation is one run of the command.
@@ -124,7 +117,6 @@ type validation struct {
 	began          time.Time
 	building       time.Duration // since began
 	hasPartial     bool          // this run has begun its file of results
-	printed        []string      // the baselines of the rows that were printed when they were decided
 	quota          machineload.Quota
 	throttled      float64 // share of its periods in which the quota stopped the benchmarks
 	onProcesses    ProcessResults
@@ -161,8 +153,7 @@ func (v *validation) run(ctx context.Context) int {
 		cli.Complain(v.console, "validate", err)
 		return cli.StatusBadInput
 	}
-	err = cli.Show(v.console, func() { r.writeScreen(v.console) }, v.options.json.Of(r.writeJSON))
-	fmt.Fprintf(v.console.Err, "wrote %s, %s and %s to %s\n", resultsFile, pageFile, recordFile, v.options.out)
+	err = cli.Show(v.console, func() { r.writeScreen(v.console, filepath.Join(v.options.out, pageFile)) }, v.options.json.Of(r.writeJSON))
 	return benchio.Finish(v.console, "validate", err, r.Status)
 }
 
@@ -171,8 +162,8 @@ func (v *validation) validate(ctx context.Context) (*record, error) {
 	if err := v.prepare(ctx); err != nil {
 		return nil, err
 	}
-	if v.options.runsSuites() && !v.buildsLate() {
-		if err := v.buildSuites(ctx, v.options.cases()); err != nil {
+	if v.options.runsSuites() {
+		if err := v.buildSuites(ctx); err != nil {
 			return nil, err
 		}
 	}

@@ -1,7 +1,6 @@
 package validate
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -24,53 +23,60 @@ func TestStandardValidation(t *testing.T) {
 	o := m.validate(t.Context(), t)
 	require.Equal(t, 0, o.status, o.stderr)
 	require.Empty(t, o.verdicts(t))
-	// The limits are those that the project promises.
-	for _, row := range []string{
-		`cluster operations +mean latency +1 ms +< 10 ms +\+90 % +pass`, `cluster operations +throughput +20,0\d\d/s +> 10,000/s +\+100 % +pass`,
-		`consensus commands +mean latency .* < 5 ms`, `consensus commands +throughput .* > 5,000/s`,
-		`transactions +mean latency .* < 50 ms`, `transactions +throughput .* > 1,000/s`,
-		`queries +mean latency .* < 100 ms`, `queries +throughput .* > 2,000/s`,
-		`cross-shard queries +mean latency .* < 100 ms`, `cross-shard queries +throughput .* > 2,000/s`,
-		`scaling +efficiency of 50 nodes +90.9 % +>= 90 % +\+1 % +pass \(model\)`, `scaling +loss per added node +4.7 % +< 10 %`,
-		`scaling +variance of load +5 % +< 20 % +\+75 % +pass`,
-		`bottleneck: scaling, efficiency of 50 nodes \(model\), has the least headroom`, `next step: +scaling: Send fewer network frames`,
-		` +frames per transaction 10 with 50 nodes, 5 with 3`,
-		`13 pass$`,
-	} {
-		require.Regexp(t, "(?m)^"+row, o.stdout)
-	}
-	require.NotContains(t, o.stdout, "indicative")
-	require.LessOrEqual(t, strings.Count(o.stdout, "\n"), 34, "one screen")
+	// The limits are those that the project promises. Each baseline has the worst of its measurements.
+	require.Regexp(t, `^PASS  11 of 11 baselines pass, in \w+ on \d+ cores?
+
+baseline +limit +measured +verdict
+cluster operations +mean latency +< 10 ms +1 ms +pass
+ +throughput +> 10,000/s +20,0\d\d/s +pass
+consensus commands +mean latency +< 5 ms +1 ms +pass
+ +throughput +> 5,000/s +20,0\d\d/s +pass
+transactions +mean latency +< 50 ms +10 ms +pass
+ +throughput +> 1,000/s +2,000/s +pass
+cross-shard queries +mean latency +< 100 ms +6.67 ms +pass
+ +throughput +> 2,000/s +3,000/s +pass
+scaling to 50 nodes +efficiency +>= 90 % +95 % ± 0 +pass
+ +loss per added node +< 10 % +1 % ± 0 +pass
+ +variance of load +< 20 % +5 % ± 0 +pass
+
+Random keys, .*: reads 97 %, updates 97 %, transfers 97 %.
+tightest: scaling, efficiency of the busiest node, has the least headroom (?s:.*)
+report: .*report.html
+$`, o.stdout)
+	require.LessOrEqual(t, strings.Count(o.stdout, "\n"), 25, "one screen")
 
 	r := o.record(t)
-	require.Len(t, r.Rows, 13)
-	require.Len(t, r.Suites, 6)
-	for i, s := range r.Suites {
+	require.Len(t, r.Rows, 20)
+	require.Len(t, r.Suites, len(localSuites)+1)
+	for i, s := range r.Suites[:len(localSuites)] {
 		require.GreaterOrEqual(t, len(s.Cases), len(localSuites[i].cases), s.Name)
 	}
-	require.Contains(t, o.file(t, pageFile), "13 pass.")
-	require.Contains(t, o.file(t, pageFile), "Send fewer network frames")
+	require.Contains(t, o.file(t, pageFile), "11 of 11 baselines pass")
 
 	// phantom check comes to the same verdicts.
 	set := results.ReadFiles(filepath.Join(o.dir, resultsFile))
 	require.Empty(t, set.Problems)
 	entries, err := loadBaselines("../../../../testdata/baselines")
 	require.NoError(t, err)
-	for _, x := range r.Rows {
-		f := worst(baseline.Judge([]*baseline.Entry{entries[x.Baseline]}, set))
+	for _, x := range r.Rows[:len(criteria)] {
+		f := baseline.Judge([]*baseline.Entry{entries[x.Baseline]}, set)[0]
 		require.Equal(t, x.Verdict, f.Verdict, x.Baseline)
-		require.Equal(t, x.IsModel, strings.Contains(f.Note, "a model"), x.Baseline)
 		require.Equal(t, x.Samples, f.Summary.N, "a profiled run is no sample of %s", x.Baseline)
 	}
 }
 
 func TestVerdictsAndStatuses(t *testing.T) {
 	const slow = "20000000 avg-ns 980 ops/s"
-	linear := func(name string) string {
-		if nodes, ok := strings.CutPrefix(name, "Scaling/time=virtual/nodes="); ok {
-			return nodes + "000 ops/s 0.05 load-cv"
+	// inTurn returns values that give the transactions some rates in turn.
+	inTurn := func(rates ...int) func(string) string {
+		taken := 0
+		return func(name string) string {
+			if !strings.HasPrefix(name, "Transactions/") {
+				return ""
+			}
+			taken++
+			return fmt.Sprintf("2e7 avg-ns %d ops/s", rates[taken%len(rates)])
 		}
-		return ""
 	}
 	for _, c := range []struct {
 		name    string
@@ -80,35 +86,54 @@ func TestVerdictsAndStatuses(t *testing.T) {
 		verdict baseline.Verdict // of the throughput of transactions
 		says    string
 	}{
-		{"all pass", linear, nil, 0, "", "\n13 pass\n"},
-		{"a miss", only("Transactions", slow), nil, 1, baseline.Miss, "bottleneck: transactions, throughput, misses its baseline"},
-		{"the worst miss", only("Transactions", "4e7 avg-ns 500 ops/s"), nil, 1, baseline.Miss, "bottleneck: transactions, throughput"},
+		{"a miss", only("Transactions", slow), nil, 1, baseline.Miss, "MISS 1 of 11 baselines misses (transactions, throughput)"},
+		{"the worst miss", only("Transactions", "6e7 avg-ns 500 ops/s"), nil, 1, baseline.Miss, "tightest: transactions, throughput, misses"},
 		{"a miss without a cause", only("Transactions", "4e7 avg-ns 500 ops/s"), nil, 1, baseline.Miss, "Nothing says where the time went"},
-		{"busy", only("Transactions", slow+" 0.9 other-cpu"), nil, 3, baseline.Busy, "transactions: other programs took 90 % of the CPU time"},
-		{"invalid", only("Transactions", "1 invalid"), nil, 3, baseline.Missing, "12 of 12 samples are missing"},
-		{"a failed baseline", only("Transactions", "fail"), nil, 1, baseline.Missing, "3 coins are <lost>"},
-		{"another failure", only("Saga", "fail"), nil, 1, "", "1 benchmark failed; 13 pass"},
-		{"an indicative miss", only("Transactions", slow), []string{"--mode", "quick"}, 3, baseline.Miss, "miss (indicative)"},
-		{"a quick pass", linear, []string{"--mode", "quick"}, 0, "", "\n13 pass\n"},
-		{"a long run without processes", linear, []string{"--mode", "long-running"}, 3, "", "19 baselines: 13 pass, 6 not measured"},
+		{"a miss on a busy machine", only("Transactions", slow+" 0.9 other-cpu"), nil, 3, undecided, "transactions: other programs took 90 % of the CPU time"},
+		{"a pass on a busy machine", only("Transactions", "2e7 avg-ns 1010 ops/s 0.9 other-cpu"), nil, 0, "", "PASS"},
+		{"a pass despite elections", only("Transactions", "2e7 avg-ns 1010 ops/s 2 elections"), nil, 0, "", "PASS"},
+		{"a noisy pass", inTurn(900, 1100, 1100, 1100, 900, 1100, 1100), nil, 0, "", "PASS"},
+		{"a noisy miss", inTurn(1100, 900, 900, 900, 1100, 900, 900, 1100), nil, 3, undecided, "would decide it"},
+		{"invalid", only("Transactions", "1 invalid"), nil, 3, undecided, "UNDECIDED 2 of 11 baselines are undecided"},
+		{"a failed baseline", only("Transactions", "fail"), nil, 1, undecided, "3 coins are <lost>"},
+		{"another failure", only("Saga", "fail"), nil, 1, "", "1 benchmark failed, and 11 of 11 baselines pass"},
+		{"a quick miss", only("Transactions", slow), []string{"--mode", "quick"}, 1, baseline.Miss, "MISS"},
+		{"a quick pass", nil, []string{"--mode", "quick"}, 0, "", "scaling to 12 nodes"},
+		{"a miss under stress", only("Transactions", slow), []string{"--mode", "stress"}, 3, undecided, "the standard mode would decide it"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := (&fakeMachine{values: c.values}).validate(t.Context(), t, c.args...)
 			require.Equal(t, c.status, o.status, o.stdout+o.stderr)
 			require.Equal(t, c.status, o.record(t).Status)
 			require.Equal(t, c.verdict, o.verdicts(t)["transactions-throughput"])
-			require.Contains(t, o.stdout, c.says)
+			require.Contains(t, o.words(), c.says)
 			require.LessOrEqual(t, len(o.record(t).Recommendations), 3)
 			require.NotContains(t, o.file(t, pageFile), "<lost>")
 		})
 	}
 }
 
+func TestQuickModeRunsOnlyCasesWithABaseline(t *testing.T) {
+	m := &fakeMachine{}
+	o := m.validate(t.Context(), t, "--mode", "quick")
+	require.Equal(t, cli.StatusOK, o.status, o.stdout)
+	require.Contains(t, o.words(), "The standard mode goes to 50 nodes.")
+	require.Len(t, m.runsOf("Propose"), 4)
+	require.Empty(t, append(m.runsOf("Saga"), m.runsOf("Concurrent")...))
+}
+
+func TestWithoutProcessesTheScalingIsUndecided(t *testing.T) {
+	o := (&fakeMachine{isWindows: true}).validate(t.Context(), t, "--mode", "quick")
+	require.Equal(t, cli.StatusMissing, o.status, o.stdout)
+	require.Contains(t, o.stdout, "3 of 11 baselines are undecided")
+	require.Contains(t, o.stdout, "Linux or macOS")
+}
+
 func TestEveryCaseFails(t *testing.T) {
 	m := &fakeMachine{values: func(string) string { return "fail" }}
 	o := m.validate(t.Context(), t)
 	require.Equal(t, 1, o.status, o.stderr)
-	require.Len(t, o.verdicts(t), 13)
+	require.Len(t, o.verdicts(t), len(criteria))
 	require.Len(t, m.runsOf("Queries"), 1, "a case that has failed does not run again")
 }
 
@@ -127,7 +152,6 @@ func TestParametersReachTheBenchmarks(t *testing.T) {
 		require.Equal(t, want, env["PHANTOM_"+name], name)
 	}
 	require.NoDirExists(t, env["PHANTOM_DIR"])
-	require.Equal(t, "50", m.runsOf("Scaling")[2].env["PHANTOM_NODES"], "the study has its own sizes")
 }
 
 func TestBadInputCostsNoBuild(t *testing.T) {
@@ -157,17 +181,17 @@ func TestBadInputCostsNoBuild(t *testing.T) {
 }
 
 func TestChangeSinceAnEarlierRun(t *testing.T) {
-	old := (&fakeMachine{values: only("Queries", "500000 avg-ns 40000 ops/s")}).validate(t.Context(), t)
+	old := (&fakeMachine{values: only("Propose", "500000 avg-ns 40000 ops/s")}).validate(t.Context(), t)
 	// The earlier results are read before they are replaced.
 	o := (&fakeMachine{}).validate(t.Context(), t, "--against", filepath.Join(old.dir, resultsFile), "--out", old.dir)
 	require.Equal(t, 0, o.status, o.stderr)
-	require.Regexp(t, `(?m)^queries +mean latency .* pass +\+100 %\nqueries +throughput .* pass +-50 %$`, o.stdout)
-	require.Regexp(t, `(?m)^transactions +throughput .* pass +~ \+0 %$`, o.stdout)
-	require.Regexp(t, `(?m)^scaling +efficiency .* \+0\.0 points$`, o.stdout)
+	require.Regexp(t, `(?m)^consensus commands +mean latency .* pass +\+100 %\n +throughput .* pass +-50 %$`, o.stdout)
+	require.Regexp(t, `(?m)^transactions .*\n +throughput .* pass +~ \+0 %$`, o.stdout)
+	require.Regexp(t, `(?m)^scaling to 50 nodes +efficiency .* \+0\.0 points$`, o.stdout)
 	require.Contains(t, old.file(t, pageFile), "since the earlier run: -50 %")
 
-	o = (&fakeMachine{}).validate(t.Context(), t, "--against", old.dir, "--nodes", "5")
-	require.Contains(t, o.record(t).Against.Caution, "the parameters must be the same")
+	o = (&fakeMachine{}).validate(t.Context(), t, "--against", old.dir, "--nodes", "5", "--clients", "7")
+	require.Regexp(t, "other parameters|the parameters must be the same", o.record(t).Against.Caution)
 	o = (&fakeMachine{}).validate(t.Context(), t, "--against", old.dir, "--data-size", "2MB")
 	require.Contains(t, o.record(t).Against.Caution, "another --data-size")
 	o = (&fakeMachine{values: only("Queries", "1e6 avg-ns 9000 ops/s 0.5 other-cpu")}).validate(t.Context(), t, "--against", old.dir)
@@ -248,22 +272,19 @@ func TestOutKeepsFilesOfOthers(t *testing.T) {
 
 func TestVerdictNeverContradictsTheRows(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
-	verdicts := []baseline.Verdict{baseline.Pass, baseline.Pass, baseline.Pass, baseline.NotApplicable, baseline.Miss, baseline.Missing, baseline.Known, baseline.Noise, baseline.Busy}
+	verdicts := []baseline.Verdict{baseline.Pass, baseline.Pass, baseline.Pass, baseline.NotApplicable, baseline.Miss, undecided}
 	for range 2000 {
-		r := &record{Indicative: random.IntN(4) == 0, Failures: make([]failure, random.IntN(5)/4)}
+		r := &record{Failures: make([]failure, random.IntN(5)/4)}
 		count := map[baseline.Verdict]int{}
 		for range 1 + random.IntN(4) {
-			f := baseline.Finding{Entry: &baseline.Entry{}, Verdict: verdicts[random.IntN(len(verdicts))]}
-			r.Rows = append(r.Rows, &row{Statement: baseline.Statement{Verdict: f.Verdict}, finding: f})
-			count[f.Verdict]++
+			verdict, sharedLine := verdicts[random.IntN(len(verdicts))], fmt.Sprint(random.IntN(2))
+			r.Rows = append(r.Rows, &row{Subject: sharedLine, Statement: baseline.Statement{Verdict: verdict}, finding: baseline.Finding{Entry: &baseline.Entry{}}})
+			count[verdict]++
 		}
 		r.setVerdict()
 		allMet := count[baseline.Pass]+count[baseline.NotApplicable] == len(r.Rows)
 		require.Equal(t, allMet && count[baseline.Pass] > 0 && len(r.Failures) == 0, r.Status == cli.StatusOK, r.Verdict)
-		require.Equal(t, count[baseline.Miss] > 0 && !r.Indicative || len(r.Failures) > 0, r.Status == cli.StatusMiss, r.Verdict)
-		require.Equal(t, allMet, !strings.Contains(r.headline(), "worst"), r.headline())
-		for v, n := range count {
-			require.Contains(t, r.Verdict, fmt.Sprintf("%d %s", n, cmp.Or(verdictPhrases[v], string(v))))
-		}
+		require.Equal(t, count[baseline.Miss] > 0 || (len(r.Failures) > 0 && count[baseline.NotApplicable] < len(r.Rows)), r.Status == cli.StatusMiss, r.Verdict)
+		require.Equal(t, count[baseline.Miss] > 0, strings.Contains(r.Verdict, "miss"), r.Verdict)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -33,7 +32,8 @@ type fakeMachine struct {
 	account   *accounting.Account
 	runs      []fakeRun
 	builds    int
-	processes MeasureProcesses
+	processes MeasureProcesses // default: a new fakeCluster
+	isWindows bool
 	compile   func() (status int) // of the suites; may be nil
 	errs      cli.Buffer          // standard error so far
 }
@@ -57,7 +57,10 @@ func (m *fakeMachine) validate(ctx context.Context, t *testing.T, args ...string
 	var out strings.Builder
 	c := &cli.Console{Out: &out, Err: &m.errs, Getenv: func(name string) string { return m.variables[name] }, Program: m.program}
 	c.GoTest = m.goCommand
-	cmd := command(stamp{}, func(context.Context) float64 { return m.others }, m.processes, true)
+	if m.processes == nil {
+		m.processes = newFakeCluster().measure
+	}
+	cmd := command(stamp{}, func(context.Context) float64 { return m.others }, m.processes, !m.isWindows)
 	o.status = cmd.Run(ctx, c, cmd, append([]string{"--out", o.dir}, args...))
 	o.stdout, o.stderr = out.String(), m.errs.String()
 	return o
@@ -87,6 +90,9 @@ func (o outcome) file(t *testing.T, name string) string {
 	require.NoError(t, err, o.stderr)
 	return string(text)
 }
+
+// words returns the screen with single spaces, however it is wrapped.
+func (o outcome) words() string { return strings.Join(strings.Fields(o.stdout), " ") }
 
 // verdicts returns the verdict of each baseline that has not passed.
 func (o outcome) verdicts(t *testing.T) map[string]baseline.Verdict {
@@ -118,7 +124,7 @@ func (m *fakeMachine) program(dir, _ string) cli.GoTest {
 			for _, b := range s.cases {
 				name := b.name
 				if nodes := env["PHANTOM_NODES"]; nodes != "" {
-					name = strings.NewReplacer("nodes=20", "nodes="+nodes, "nodes=*", "nodes="+nodes).Replace(name)
+					name = strings.Replace(name, "nodes=20", "nodes="+nodes, 1)
 				}
 				pattern, _ := baseline.Pattern([]*baseline.Entry{{Bench: name}})
 				switch {
@@ -162,11 +168,6 @@ func (m *fakeMachine) measure(b benchmark, name string, env map[string]string, o
 	}
 	fmt.Fprintf(out, "# phantom: mode!=%s%s\nphantom-mode: %[1]s\nphantom-fs: ext4\ngoos: linux\ngoarch: amd64\npkg: %[3]s\ncpu: fake\n", env["PHANTOM_MODE"], given, b.importPath())
 	values := fmt.Sprintf("1000000 avg-ns %d ops/s 95000 cpu-ns/op", 20_000+len(m.runs))
-	if b.role == study {
-		nodes, _ := strconv.Atoi(env["PHANTOM_NODES"])
-		cost := min(400_000+20_000*(nodes-3), 440_000)
-		values = fmt.Sprintf("%d ops/s %d cpu-ns/op 1 cpu-busy 0.3 disk-busy %d frames/op %g load-cv 1.1 load-max", nodes*1e9/cost, cost, 5+nodes/10, float64(nodes)/1000)
-	}
 	if m.values != nil && m.values(name) != "" {
 		values = m.values(name)
 	}

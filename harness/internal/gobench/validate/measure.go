@@ -78,13 +78,13 @@ func (v *validation) measureAll(ctx context.Context, file io.Writer) (err error)
 	return errors.Join(err, failed)
 }
 
-// runSteps runs the test binaries. It prints the rows of a case after its last step, because even a profiled run can fail.
+// runSteps runs the test binaries. A case that is near its limit after its last step gets another one at the end.
 func (v *validation) runSteps(ctx context.Context, text *resultsText, steps []step) error {
-	linesOf := map[benchmark]string{}
 	before := machineload.ReadQuota() // the test binaries are in the same control group
-	for i, s := range steps {
-		s.name = strings.Replace(v.names[s.benchmark], "*", s.size, 1)
-		v.progress.begin(s.phase, s.name)
+	planned := slices.Clone(steps)
+	for i := 0; i < len(steps); i++ {
+		s := steps[i]
+		v.progress.begin(s.phase, v.names[s.benchmark])
 		lines, err := v.runStep(ctx, s)
 		if err == nil {
 			err = text.addToSuites(lines)
@@ -92,9 +92,9 @@ func (v *validation) runSteps(ctx context.Context, text *resultsText, steps []st
 		if err != nil {
 			return fmt.Errorf("%w after %d of %d steps", err, i, len(steps))
 		}
-		linesOf[s.benchmark] += lines
-		if hasBaseline(s.benchmark) && !slices.ContainsFunc(steps[i+1:], func(later step) bool { return later.benchmark == s.benchmark }) {
-			v.printDecided(linesOf[s.benchmark], func(b benchmark) bool { return b == s.benchmark })
+		isLast := !s.profiled && s.samplesIn(steps[i+1:]) == 0
+		if isLast && s.samplesIn(steps) < MostSamples(s.samplesIn(planned)) && v.isNearLimit(v.names[s.benchmark], text.String()) {
+			steps = append(steps, s)
 		}
 	}
 	v.quota = machineload.ReadQuota()
@@ -105,7 +105,8 @@ func (v *validation) runSteps(ctx context.Context, text *resultsText, steps []st
 // runStep runs a step and returns its text for the results. It records a failure, and skips the cases that have failed
 // before.
 func (v *validation) runStep(ctx context.Context, s step) (string, error) {
-	if slices.ContainsFunc(v.failures, func(f failure) bool { return f.Benchmark == s.name }) {
+	name := v.names[s.benchmark]
+	if slices.ContainsFunc(v.failures, func(f failure) bool { return f.Benchmark == name }) {
 		return "", nil
 	}
 	artifacts := v.path(artifactsDir+partialEnd, samplesDir)
@@ -116,15 +117,15 @@ func (v *validation) runStep(ctx context.Context, s step) (string, error) {
 		return "", err
 	}
 	text, failed, _ := v.source.Binaries[s.benchmark.importPath()].Run(ctx, v.console, runner.Invocation{
-		Benchmark: s.name, Flags: append([]string{"-test.artifacts", "-test.outputdir=" + artifacts}, s.args...),
+		Benchmark: name, Flags: append([]string{"-test.artifacts", "-test.outputdir=" + artifacts}, s.args...),
 		Env: slices.Concat(v.options.environment(), []string{"PHANTOM_DIR=" + v.data}, s.env),
 	}) // a process that is killed, most likely for lack of memory, is a failure like any other
 	if ctx.Err() != nil {
 		return "", errors.New("interrupted")
 	}
 	if failed {
-		v.failures = append(v.failures, failure{s.name, failureLines(publish.Output(text))})
-		v.display.Remark("failed: " + s.name)
+		v.failures = append(v.failures, failure{name, failureLines(publish.Output(text))})
+		v.display.Remark("failed: " + name)
 	}
 	if s.profiled {
 		return "", nil
@@ -176,6 +177,6 @@ func (v *validation) makeDataDir() (string, error) {
 // probeMachine warns if other programs keep the machine busy, while there is still time to stop them.
 func (v *validation) probeMachine(ctx context.Context) {
 	if v.othersBefore = v.others(ctx); v.othersBefore >= machineload.Busy {
-		v.display.Remark(fmt.Sprintf("other programs take %s of the CPU time: times that miss their baseline will get no verdict", percent(v.othersBefore)))
+		v.display.Remark(fmt.Sprintf("other programs take %s of the CPU time: times that miss their baseline will be undecided", percent(v.othersBefore)))
 	}
 }

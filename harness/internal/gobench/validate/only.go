@@ -34,8 +34,6 @@ func (o *options) applyOnly() error {
 		return errors.New("--only is for clusters that validate starts: expected none with addresses")
 	case slices.ContainsFunc(o.only, func(function string) bool { return !modeRuns(o.mode, function) }):
 		return fmt.Errorf("--only names rows that --mode %s lacks: expected %s", o.mode, rowGroupsUsage)
-	case slices.Contains(o.only, ProcessScaleOut) && o.layout.Hosts.HasRemote():
-		return errors.New("--only scaling is for this machine: expected no other --hosts")
 	case !o.isHosted():
 		o.layout.Hosts = agent.Specs{{Name: agent.Local}}
 	}
@@ -57,6 +55,9 @@ func modeRuns(mode benchmode.Mode, function string) bool {
 func (p *ProcessPlan) Includes(function string) bool {
 	return modeRuns(p.Mode, function) && (len(p.Only) == 0 || slices.Contains(p.Only, function))
 }
+
+// HasVertical reports whether the SQL load also runs with fewer resources. No baseline judges that, so the quick mode needs --only for it.
+func (p *ProcessPlan) HasVertical() bool { return p.Mode != benchmode.Quick || len(p.Only) > 0 }
 
 // HasSQLLoad reports whether the plan needs the cluster and the clients of its parameters. The storage benchmarks have their own.
 func (p *ProcessPlan) HasSQLLoad() bool {

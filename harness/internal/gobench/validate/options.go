@@ -26,26 +26,14 @@ type modePlan struct {
 	duration time.Duration // of all samples of a timed case, unless it is given
 	brief    time.Duration // of a brief case, and of a run under profiles
 	soak     time.Duration // of the search for leaks and drift
-	sizes    []int         // numbers of nodes in the rounds of the scaling study
-	// unjudgedSizes are further rounds, which only the scale-out is compared with. The step from 10 to 12 nodes is so small that the
-	// noise of the two rounds would decide the gain per added node.
-	unjudgedSizes []int
 }
-
-// allSizes has 3 and 50 twice: their ratio decides linear scaling, and the placement of leaders makes one round of
-// 50 nodes deviate by some percent.
-var allSizes = []int{3, 5, 50, 10, 20, 35, 3, 50}
-
-// standardSizes add a size of the scale-out, so that a machine without room for 50 processes also checks the model. 12 and 25 are too
-// close to their neighbors, and phantom check judges every size of this mode: see unjudgedSizes.
-var standardSizes = slices.Concat(allSizes, []int{6})
 
 // Six samples give a confidence interval, and four a significant difference to an earlier run.
 var modePlans = map[benchmode.Mode]modePlan{
-	benchmode.Quick:       {samples: 4, duration: time.Second, brief: 250 * time.Millisecond, sizes: []int{3, 5, 10, 50}, unjudgedSizes: []int{12}},
-	benchmode.Standard:    {samples: 6, duration: time.Minute, brief: time.Second, sizes: standardSizes},
-	benchmode.Stress:      {samples: 1, duration: time.Minute, brief: 10 * time.Second, sizes: allSizes},
-	benchmode.LongRunning: {samples: 1, duration: shortDuration, soak: time.Hour, brief: time.Second, sizes: allSizes},
+	benchmode.Quick:       {samples: 4, duration: time.Second},
+	benchmode.Standard:    {samples: 6, duration: time.Minute, brief: time.Second},
+	benchmode.Stress:      {samples: 1, duration: time.Minute, brief: 10 * time.Second},
+	benchmode.LongRunning: {samples: 1, duration: shortDuration, soak: time.Hour, brief: time.Second},
 }
 
 // defaultOut is the directory for the files of a validation.
@@ -147,9 +135,12 @@ func parseOptions(c *cli.Console, self *cli.Command, args []string) (*options, e
 // commandLine returns the arguments for a report.
 func (o *options) commandLine() string { return textfmt.ShellWords(o.given...) }
 
-// isIndicative reports whether the baselines were set for another mode.
+// isIndicative reports whether the baselines were set for another load than that of the mode. A running cluster is noisy at first.
 func (o *options) isIndicative() bool {
-	return o.mode == benchmode.Quick || (o.mode != benchmode.Standard && (len(o.only) == 0 || o.selectsEndToEnd()))
+	if o.mode == benchmode.Quick {
+		return o.isDeployed()
+	}
+	return o.mode != benchmode.Standard && (len(o.only) == 0 || o.selectsEndToEnd())
 }
 
 // isDeployed reports whether a running cluster is validated.
@@ -182,12 +173,18 @@ func (o *options) runsSuites() bool { return !o.isHosted() && !o.isDeployed() }
 // needsSource reports whether anything is built.
 func (o *options) needsSource() bool { return o.runsSuites() || o.revision != "" }
 
-// suites returns the suites of test binaries to run.
-func (o *options) suites() []suite {
+// suites returns the suites of test binaries to run. Those of the quick mode have only the cases with a baseline.
+func (o *options) suites() (all []suite) {
 	if !o.runsSuites() {
 		return nil
 	}
-	return localSuites
+	for _, s := range localSuites {
+		s.cases = slices.DeleteFunc(slices.Clone(s.cases), func(b benchmark) bool { return o.mode == benchmode.Quick && !hasBaseline(b) })
+		if len(s.cases) > 0 {
+			all = append(all, s)
+		}
+	}
+	return all
 }
 
 // plan returns the plan of the mode, with the given duration.

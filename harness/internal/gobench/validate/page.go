@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
-	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/report"
@@ -38,7 +37,7 @@ func (v *validation) page(r *record, set *results.Set, samples *artifact.Tree) (
 			hasAccount[x.benchmark] = true
 			m.AddAccount(x.Subject, e.Case, found.Account, found.Profile)
 		}
-		if x.finding.Entry.Kind == baseline.Scaling {
+		if x.benchmark == scaleOut {
 			e.Unit = "share"
 		}
 		e.Baseline, e.Expected = x.title(), x.limitText()
@@ -64,6 +63,9 @@ func (r *record) notices() (list []report.Notice) {
 			text += " Gain: " + x.Gain + "."
 		}
 		list = append(list, report.Notice{Kind: "advice", Text: text, Where: x.Command})
+	}
+	if raw := r.ScaleOut.describeRaw(); raw != "" {
+		list = append(list, report.Notice{Kind: "note", Text: raw})
 	}
 	if r.Against != nil {
 		list = append(list, report.Notice{Kind: "change", Text: r.Against.String()})

@@ -2,10 +2,8 @@ package validate
 
 import (
 	"context"
-	"slices"
+	"runtime"
 	"time"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 )
 
 // The phases of the progress line, apart from the suites and the parts on processes.
@@ -22,39 +20,19 @@ type phase struct {
 	run   func(context.Context, *resultsText) error
 }
 
-// buildsLate reports whether the rows on processes come before the build of the suites. In a longer mode the user would learn too late
-// that the suites do not build, or refuse a variable.
-func (v *validation) buildsLate() bool { return v.options.mode == benchmode.Quick }
+// suitesBuild is a guess for a build cache that has the packages of phantom.
+var suitesBuild = task{phase: buildingSuites, work: 20 * time.Second, isRough: true}
 
-// beginsOnProcesses reports whether the processes come before the suites. With the further rows of a mode they take much longer.
-func (v *validation) beginsOnProcesses() bool { return len(modeCriteria[v.options.mode]) == 0 }
-
-// Guesses for a build cache that has the packages of phantom.
-var (
-	suitesBuild = task{phase: buildingSuites, work: 20 * time.Second, isRough: true}
-	partOfBuild = task{phase: buildingSuites, work: 4 * time.Second, isRough: true} // before or after the study
-)
-
-// phases returns the phases that write results, in the order that brings verdicts earliest.
-func (v *validation) phases() []phase {
-	var suites, processes []phase
+// phases returns the phases that write results.
+func (v *validation) phases() (all []phase) {
 	if v.options.runsSuites() {
 		steps := v.schedule()
-		if v.buildsLate() {
-			study := slices.DeleteFunc(slices.Clone(steps), func(s step) bool { return s.benchmark != scaling })
-			steps = slices.DeleteFunc(steps, func(s step) bool { return s.benchmark == scaling })
-			tasks := slices.Concat([]task{partOfBuild}, tasksOf(study), []task{partOfBuild})
-			suites = []phase{{tasks, func(ctx context.Context, text *resultsText) error { return v.buildDuringStudy(ctx, text, study) }}}
-		}
-		suites = append(suites, phase{tasksOf(steps), func(ctx context.Context, text *resultsText) error { return v.runSteps(ctx, text, steps) }})
+		all = []phase{{tasksOf(steps), func(ctx context.Context, text *resultsText) error { return v.runSteps(ctx, text, steps) }}}
 	}
 	if v.processes != nil {
-		processes = []phase{{v.processTasks(), v.measureOnProcesses}}
+		all = append(all, phase{v.processTasks(), v.measureOnProcesses})
 	}
-	if !v.beginsOnProcesses() {
-		return slices.Concat(suites, processes)
-	}
-	return slices.Concat(processes, suites)
+	return all
 }
 
 func tasksOf(steps []step) (tasks []task) {
@@ -67,7 +45,7 @@ func tasksOf(steps []step) (tasks []task) {
 // tasks returns those of the whole validation.
 func (v *validation) tasks() []task {
 	tasks := []task{{phase: preparing, work: time.Second, isRough: true}}
-	if v.options.runsSuites() && !v.buildsLate() {
+	if v.options.runsSuites() {
 		tasks = append(tasks, suitesBuild)
 	}
 	for _, p := range v.phases() {
@@ -82,7 +60,6 @@ type Part string
 // The parts before the storage benchmarks. Each of those is a part too, with the name of its function.
 const (
 	ClusterPart  Part = "ProcessCluster" // all cases on the cluster that the parameters describe
-	ScalingPart  Part = processScaling
 	ScaleOutPart Part = ProcessScaleOut
 )
 
@@ -91,20 +68,9 @@ const (
 //go:noinline
 func (p Part) phase() string {
 	return map[Part]string{
-		ClusterPart: "on processes", ScalingPart: "scaling", ScaleOutPart: "scale-out",
+		ClusterPart: "on processes", ScaleOutPart: "scaling",
 		ProcessSize: "data beyond memory", ProcessAge: "aged data", ProcessIdle: "idle nodes",
 	}[p]
-}
-
-// follows reports whether the rows of a benchmark on processes are final when the part begins.
-func (p Part) follows(b benchmark) bool {
-	if p == ScaleOutPart {
-		return !b.isOfScaleOut()
-	}
-	if p == ScalingPart { // its samples can show that the machine was busy, which excuses a drift
-		return b.role != study && b != soak && !b.isOfStorage()
-	}
-	return slices.Index(StorageBenchmarks, b.function()) < slices.Index(StorageBenchmarks, string(p))
 }
 
 // processTasks guesses the time of each part on processes. Package processes has the exact lengths.
@@ -142,7 +108,10 @@ func (v *validation) processTasks() (tasks []task) {
 	case p.Includes(ProcessSoak) && len(p.Only) > 0:
 		add(ClusterPart, sql, fill+15*time.Second)
 	case len(p.Only) == 0 || p.OnlySQL:
-		length := sql + vertical
+		length := sql
+		if p.HasVertical() {
+			length += vertical
+		}
 		if p.Includes(ProcessOverload) {
 			length += overloadLength
 		}
@@ -151,9 +120,8 @@ func (v *validation) processTasks() (tasks []task) {
 			break
 		}
 		add(ClusterPart, length+2*(samples*p.Length+p.AccountLength()), fill+18*time.Second)
-		add(ScalingPart, 3*samples*p.Length/2+5*p.ProbeLength(), 5*fill+20*time.Second) // three sizes
 	}
-	if length, work := p.ScaleOut.length(); length > 0 {
+	if length, work := p.ScaleOut.length(runtime.GOMAXPROCS(0)); length > 0 {
 		add(ScaleOutPart, length, work)
 	}
 	for _, x := range []struct {

@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -53,6 +51,8 @@ type ProcessPlan struct {
 	// Begin is called when a part starts, with the results of the earlier parts. Progress says what the part does now.
 	Begin    func(next Part, earlier ProcessResults)
 	Progress func(step string)
+	// IsNearLimit reports whether more samples of a case may change a verdict. text has the results so far.
+	IsNearLimit func(name, text string) bool
 }
 
 // ProcessResults are the measurements of a plan.
@@ -72,13 +72,11 @@ type ProcessResults struct {
 	Failure error
 	// StorageFailures has the error that has ended a storage benchmark, by its function. They only run without a Failure.
 	StorageFailures map[string]error
-	// ScaleOutFailure is the error that has ended the scale-out, and LeftOut says which of its sizes do not fit this machine.
+	// ScaleOutFailure is the error that has ended the scaling, and LeftOut says why its larger sizes do not fit the machines.
 	ScaleOutFailure error
 	LeftOut         string
 	// Evidence has the measurements behind the values of each case of storage, by its name, and of the overload, by unit.
 	Evidence map[string]string
-	// HasBegunScaling says that all other cases were measured before the failure.
-	HasBegunScaling bool
 	// NotDurable says why the syncs of a host cost nothing.
 	NotDurable error
 }
@@ -101,7 +99,6 @@ const (
 	ProcessOverload     = benchtext.ProcessOverload
 	ProcessSoak         = benchtext.ProcessSoak
 	processVertical     = "ProcessVertical"
-	processScaling      = benchtext.ProcessScaling
 	processStage        = "ProcessStage"
 )
 
@@ -161,14 +158,6 @@ func (p *ProcessPlan) AccountLength() time.Duration {
 	return min(max(6*p.Length, time.Second), 3*time.Second)
 }
 
-// ScalingName returns the name of a size of the scaling.
-func ScalingName(hasOwnCPUs bool, nodes string) string {
-	if hasOwnCPUs {
-		return processScaling + "/cpus=own/nodes=" + nodes
-	}
-	return processScaling + "/cpus=shared/nodes=" + nodes
-}
-
 // The stages of a request. ProcessStage has the time of each on an idle cluster.
 const (
 	WireStage       = "wire"
@@ -191,7 +180,7 @@ func (b benchmark) isOnProcesses() bool { return b.dir == processDir }
 var processCases = map[benchmark]benchmark{
 	clusterOps: onProcesses(ProcessClusterOps, timed), commands: onProcesses(ProcessCommands, timed),
 	transactions: onProcesses(ProcessTransactions, timed), queries: onProcesses(ProcessQueries, timed),
-	crossShard: onProcesses(ProcessCrossShard, timed), scaling: onProcesses(processScaling, study),
+	crossShard: onProcesses(ProcessCrossShard, timed),
 }
 
 var overload, soak = onProcesses(ProcessOverload, timed), onProcesses(ProcessSoak, timed)
@@ -252,9 +241,6 @@ func (v *validation) nameProcessCases() {
 	for _, b := range processCases {
 		v.names[b] = v.processPlan().CaseName(b.name)
 	}
-	for _, c := range v.options.scaleOutPlan().criteria() {
-		v.names[c.local] = c.local.name
-	}
 	for _, c := range modeCriteria[v.options.mode] {
 		v.names[c.local] = c.local.name
 		if !c.local.isOfStorage() {
@@ -266,12 +252,9 @@ func (v *validation) nameProcessCases() {
 // measureOnProcesses measures the cases on processes. It records a failure.
 func (v *validation) measureOnProcesses(ctx context.Context, text *resultsText) (err error) {
 	plan := v.processPlan()
-	plan.Progress = v.progress.describe
+	plan.Progress, plan.IsNearLimit = v.progress.describe, v.isNearLimit
 	plan.Begin = func(next Part, earlier ProcessResults) {
 		v.onProcesses, text.processes = earlier, earlier.Text
-		if next != ClusterPart && ctx.Err() == nil {
-			v.printDecided(text.String(), func(b benchmark) bool { return b.isOnProcesses() && next.follows(b) })
-		}
 		v.progress.begin(next.phase(), "")
 	}
 	var r *ProcessResults
@@ -292,9 +275,6 @@ func (v *validation) measureOnProcesses(ctx context.Context, text *resultsText) 
 	if v.options.isDeployed() {
 		text.processes = markBusy(r.Text, v.othersBefore)
 	}
-	if v.options.runsSuites() && v.beginsOnProcesses() { // otherwise the table follows at once
-		v.printDecided(text.String(), benchmark.isOnProcesses)
-	}
 	return nil
 }
 
@@ -314,20 +294,18 @@ func (v *validation) amendOnProcesses(f *baseline.Finding, b benchmark, set *res
 			clients = x.Median(ClientsUnit)
 		}
 	}
-	switch isCutShort := r.Failure != nil && (b.role == study || !r.HasBegunScaling); {
+	switch isCutShort := r.Failure != nil; {
 	case b.isOfStorage():
 		v.amendStorage(f, b)
-	case b.isOfScaleOut():
-		v.amendScaleOut(f, set)
+	case b == scaleOut:
+		v.amendScaleOut(f)
 	case isCutShort && errors.Is(r.Failure, ErrNotMeasured):
 		f.Verdict, f.Note = baseline.Missing, r.Failure.Error()
 	case isCutShort && f.Verdict != baseline.Miss: // the samples before the failure are a biased selection
 		f.Verdict, f.Note = baseline.Missing, "its benchmark failed"
 	case b == soak && f.Verdict == baseline.Missing && r.Growth != nil:
 		f.Verdict, f.Note = baseline.NotApplicable, "the nodes do not report it"
-	case f.Entry.Unit == "load-cv" && f.Verdict != baseline.Pass && isUnevenByChance(f, set):
-		f.Verdict, f.Note = baseline.Missing, "too few transactions for each node: use a longer --duration, or an idle machine"
-	case f.Verdict == baseline.Miss && slices.Contains([]string{CostGrowthUnit, WaitGrowthUnit, "load-cv"}, f.Entry.Unit) && wasBusy(set):
+	case f.Verdict == baseline.Miss && slices.Contains([]string{CostGrowthUnit, WaitGrowthUnit}, f.Entry.Unit) && wasBusy(set):
 		f.Verdict, f.Note = baseline.Busy, "other programs took CPU time in most samples: measure on an idle machine"
 	case b == overload && f.Verdict == baseline.Miss && wasDisturbed(set, f.Row): // its peak is measured at another time than its spike
 		f.Verdict, f.Note = baseline.Busy, "other programs took CPU time during the spike: measure on an idle machine"
@@ -349,24 +327,6 @@ func (v *validation) amendOnProcesses(f *baseline.Finding, b benchmark, set *res
 // wasDisturbed reports whether other programs kept the machine busy in a sample of a case.
 func wasDisturbed(set *results.Set, name string) bool {
 	return slices.ContainsFunc(set.Rows(), func(r *results.Row) bool { return r.Name == name && len(r.Values(machineload.Unit)) > 0 })
-}
-
-// isUnevenByChance reports whether the transactions are so few that they explain a variance of load above its limit. With n random
-// transactions for each node, an even load varies by 1/sqrt(n).
-func isUnevenByChance(f *baseline.Finding, set *results.Set) bool {
-	var chances []float64
-	for _, s := range set.Samples {
-		for _, key := range s.Keys {
-			if nodes, err := strconv.Atoi(key.Value); err == nil && key.Name == "nodes" && s.Name == f.Row {
-				chances = append(chances, math.Sqrt(float64(nodes)/float64(s.Iterations)))
-			}
-		}
-	}
-	if len(chances) == 0 {
-		return false
-	}
-	margin, limit := 2*results.Summarize(chances).Median, f.Entry.Limit.Value
-	return margin > limit && f.Summary.Median < limit+margin
 }
 
 // minSoak is the length whose first third covers the five minutes for which a node keeps old row versions.

@@ -24,28 +24,26 @@ import (
 
 // A fakeCluster has the figures of processes. They meet all baselines until a test changes them.
 type fakeCluster struct {
-	rates      map[string]float64 // by benchmark
-	resources  string
-	hasOwnCPUs bool
-	scaling    map[int]float64    // the capacity by size
-	scaled     int                // the transactions in a sample of the scaling
-	wobble     float64            // by how much every other sample of the largest size is slower
-	overload   string             // the figures of a spike
-	soak       string             // the figures of a long run
-	storage    map[string]float64 // by baseline: its value over its limit, or 0 for no value
-	scaleOut   map[string]string  // by the name of a line
-	half       Resources          // of the vertical scaling
-	memory     float64            // of a node, in bytes
-	ending     ProcessResults
-	plan       *ProcessPlan
+	rates     map[string]float64 // by benchmark
+	resources string
+	overload  string              // the figures of a spike
+	soak      string              // the figures of a long run
+	storage   map[string]float64  // by baseline: its value over its limit, or 0 for no value
+	scaleOut  map[string][]string // by the name of a case: the figures of its samples, in turn
+	half      Resources           // of the vertical scaling
+	memory    float64             // of a node, in bytes
+	ending    ProcessResults
+	plan      *ProcessPlan
 }
+
+const steadySoak = "0 heap-growth 0 goroutine-growth 0 file-growth 0 memory-share 0 cost-growth 0 wait-growth"
 
 func newFakeCluster() *fakeCluster {
 	return &fakeCluster{
 		rates:     map[string]float64{ProcessClusterOps: 20_000, ProcessCommands: 9000, ProcessTransactions: 2000, ProcessQueries: 5000, ProcessCrossShard: 3000},
 		resources: "0.3 cpu-busy 0.05 load-cv 1.05 load-max",
 		half:      HalfMemory, memory: 1e9,
-		hasOwnCPUs: true, scaled: 5000, scaling: map[int]float64{3: 3000, 6: 5990, 12: 11_900},
+		overload: "0.9 peak-share 2e9 excess-recover-ns", soak: steadySoak,
 	}
 }
 
@@ -56,19 +54,9 @@ func (f *fakeCluster) measure(_ context.Context, _ *cli.Console, p *ProcessPlan)
 	}
 	var text strings.Builder
 	fmt.Fprintf(&text, "# phantom: mode data!=%d\nphantom-mode: %s\npkg: %s\n", p.DataBytes, p.Mode, ProcessPackage)
-	for round := range max(p.Samples, 2) {
+	for range max(p.Samples, 2) {
 		for _, name := range slices.Sorted(maps.Keys(f.rates)) {
 			fmt.Fprintf(&text, "Benchmark%s 5000 %g ops/s %g avg-ns 2e6 cpu-ns/op %s\n", p.CaseName(name), f.rates[name], 20e9/f.rates[name], f.resources)
-		}
-		for _, nodes := range slices.Sorted(maps.Keys(f.scaling)) {
-			rate := f.scaling[nodes]
-			if nodes == slices.Max(slices.Collect(maps.Keys(f.scaling))) {
-				rate *= 1 - f.wobble*float64(round%2)
-			}
-			if !f.hasOwnCPUs {
-				rate = 700
-			}
-			fmt.Fprintf(&text, "Benchmark%s %d %g ops/s %g busiest-cpu-ns/op 2e6 cpu-ns/op %s\n", ScalingName(f.hasOwnCPUs, fmt.Sprint(nodes)), f.scaled, rate, 1e9/f.scaling[nodes], f.resources)
 		}
 	}
 	if p.Mode == harness.ModeStress {
@@ -81,9 +69,6 @@ func (f *fakeCluster) measure(_ context.Context, _ *cli.Console, p *ProcessPlan)
 		fmt.Fprintf(&text, "Benchmark%s 5000 %d ops/s 1e7 avg-ns 3e8 rss-B %g memory-limit-B\n", VerticalName("transactions", size), rate, f.memory)
 	}
 	fmt.Fprintf(&text, "Benchmark%s 100 1e5 p50-ns\n", StageName(WireStage))
-	if !p.OnlySQL && len(p.Only)+len(p.Deployed) == 0 && (f.ending.Failure == nil || f.ending.HasBegunScaling) {
-		p.Begin(ScalingPart, ProcessResults{Text: regexp.MustCompile(`.*ProcessScaling.*\n`).ReplaceAllString(text.String(), "")})
-	}
 	f.writeScaleOut(&text, p)
 	err := f.writeStorage(&text, p)
 	r := f.ending
@@ -109,12 +94,11 @@ func TestProcessBaselinesHaveTheSameLimits(t *testing.T) {
 	for _, c := range slices.Concat(slices.Collect(maps.Values(modeCriteria))...) {
 		delete(embedded, c.entry)
 	}
-	for i, c := range scaleOutPlans[harness.ModeStandard].criteria() {
-		model := source[[]string{"scaling-linear", lossEntry, "scaling-variance"}[i%3]]
-		require.Equal(t, fmt.Sprint(model.Limit), fmt.Sprint(embedded[c.entry].Limit), c.entry)
+	for i, c := range scalingCriteria {
+		require.Equal(t, []string{">= 0.9", ">= 0.9", "< 0.1", "< 0.2"}[i], fmt.Sprint(embedded[c.entry].Limit.Op, " ", embedded[c.entry].Limit.Value), c.entry)
 		delete(embedded, c.entry)
 	}
-	require.Len(t, embedded, len(criteria)+1)
+	require.Len(t, embedded, len(criteria))
 	for name, e := range embedded {
 		s := source[name]
 		require.Equal(t, fmt.Sprint(s.Limit, s.Known, s.Unit, s.Law, s.From, s.To), fmt.Sprint(e.Limit, e.Known, e.Unit, e.Law, e.From, e.To), name)
@@ -146,8 +130,8 @@ func TestOverloadOnABusyMachineIsUndecided(t *testing.T) {
 	f.overload = "0.7 peak-share 15e9 excess-recover-ns 0.7 other-cpu"
 	o, rows := f.validate(t, "--mode", "stress", "--only", "overload")
 	require.Equal(t, cli.StatusMissing, o.status, o.stdout)
-	require.Equal(t, baseline.Busy, rows["overload-goodput"].Verdict)
-	require.Equal(t, baseline.Busy, rows["overload-recovery"].Verdict)
+	require.Equal(t, undecided, rows["overload-goodput"].Verdict)
+	require.Equal(t, undecided, rows["overload-recovery"].Verdict)
 	require.NotContains(t, o.stdout, "set for the default parameters")
 }
 
@@ -157,49 +141,19 @@ func TestHostsNeedNoGo(t *testing.T) {
 	f := newFakeCluster()
 	o, rows := f.validate(t, "--hosts", "a,b,c,d", "--generators", "g", "--latency", "2ms")
 	require.Equal(t, cli.StatusOK, o.status, o.stdout)
-	require.Len(t, rows, 13)
+	require.Len(t, rows, len(criteria)+len(scalingCriteria))
 	require.Equal(t, "ProcessQueries/nodes=4/clients=20/rtt=2ms", rows["queries-latency"].Benchmark)
 	require.Empty(t, f.plan.Program)
-	require.Contains(t, o.stdout, "pass (model)")
-	require.Contains(t, o.stdout, "at 3, 6, 12 nodes")
-}
-
-func TestScalingOnProcesses(t *testing.T) {
-	const pass, miss, noise = baseline.Pass, baseline.Miss, baseline.Noise
-	for name, x := range map[string]struct {
-		hasOwnCPUs bool
-		scaling    map[int]float64
-		wobble     float64
-		// The verdicts of the efficiency and of the loss, each with whether it is a model's.
-		want []any
-		note string
-	}{
-		"measured up to 50":  {true, map[int]float64{3: 3000, 12: 11_900, 50: 48_000}, 0, []any{pass, false, pass, false}, ""},
-		"flat from 10 to 50": {true, map[int]float64{3: 3000, 10: 9900, 50: 9900}, 0, []any{miss, false, miss, false}, "an added node brings 0 % of"},
-		"flat from 4 to 6":   {true, map[int]float64{3: 3000, 4: 4000, 6: 4000}, 0, []any{miss, true, miss, false}, "from 4 to 6"},
-		"a serial part":      {true, map[int]float64{3: 3000, 6: 5800, 12: 10_900}, 0, []any{miss, true, pass, true}, "a model from the throughput"},
-		"a large one":        {true, map[int]float64{3: 3000, 4: 3900, 6: 5550}, 0, []any{miss, true, miss, true}, "an added node brings"},
-		"2 % of noise":       {true, map[int]float64{3: 3000, 4: 4000, 6: 6000}, 0.02, []any{noise, true, pass, true}, ""},
-		"no line":            {true, map[int]float64{3: 3000, 4: 9000, 6: 13_500}, 0, []any{noise, true, noise, true}, "too much for a verdict"},
-		"shared CPUs":        {false, map[int]float64{3: 3000, 5: 5000, 7: 7000}, 0, []any{pass, true, pass, true}, "as nodes shared CPUs"},
-		"one leader":         {false, map[int]float64{3: 3000, 5: 3000, 7: 3000}, 0, []any{miss, true, miss, true}, "its error is up to 0 %"},
-	} {
-		f := newFakeCluster()
-		f.hasOwnCPUs, f.scaling, f.wobble = x.hasOwnCPUs, x.scaling, x.wobble
-		_, rows := f.validate(t, "--hosts", "local")
-		linear, loss := rows["scaling-linear"], rows[lossEntry]
-		require.Equal(t, x.want, []any{linear.Verdict, linear.IsModel, loss.Verdict, loss.IsModel}, name)
-		require.Contains(t, loss.Note, x.note, name)
-	}
+	require.Contains(t, o.stdout, "11 of 11 baselines pass")
 }
 
 func TestFailureOnProcesses(t *testing.T) {
 	f := newFakeCluster()
-	f.ending.Failure, f.scaling = errors.New("it had grown by 7, expected 0"), nil
+	f.ending.Failure = errors.New("it had grown by 7, expected 0")
 	o, rows := f.validate(t, "--hosts", "local")
 	require.Equal(t, cli.StatusMiss, o.status)
 	require.Contains(t, o.stdout, "it had grown by 7")
-	require.Equal(t, baseline.Missing, rows["transactions-latency"].Verdict)
+	require.Equal(t, undecided, rows["transactions-latency"].Verdict)
 }
 
 func TestWhatIsNotTheDatabasesFaultGetsNoVerdict(t *testing.T) {
@@ -212,11 +166,11 @@ func TestWhatIsNotTheDatabasesFaultGetsNoVerdict(t *testing.T) {
 		transactions baseline.Verdict
 		says         string
 	}{
-		{func(f *fakeCluster) { f.ending.Failure, f.rates[ProcessTransactions] = lost, 300 }, baseline.Missing, "generator 2 is lost"},
-		{func(f *fakeCluster) { f.ending.Failure, f.ending.HasBegunScaling = lost, true }, baseline.Pass, "scaling: not measured"},
-		{func(f *fakeCluster) { f.ending.NotDurable = errors.New("a is tmpfs") }, baseline.Missing, "tmpfs"},
-		{func(f *fakeCluster) { slow(f, ClientsUnit) }, baseline.Missing, "--generators"},
-		{func(f *fakeCluster) { slow(f, machineload.Unit) }, baseline.Busy, "other programs took 90 %"},
+		{func(f *fakeCluster) { f.ending.Failure, f.rates[ProcessTransactions] = lost, 300 }, undecided, "generator 2 is lost"},
+		{func(f *fakeCluster) { f.ending.ScaleOutFailure = lost }, baseline.Pass, "nodes: not measured"},
+		{func(f *fakeCluster) { f.ending.NotDurable = errors.New("a is tmpfs") }, undecided, "tmpfs"},
+		{func(f *fakeCluster) { slow(f, ClientsUnit) }, undecided, "--generators"},
+		{func(f *fakeCluster) { slow(f, machineload.Unit) }, undecided, "other programs took 90 %"},
 	} {
 		f := newFakeCluster()
 		x.plant(f)
@@ -232,7 +186,7 @@ func TestProcessesThatDoNotStartLeaveTheOtherRows(t *testing.T) {
 		return nil, errors.New("no ports")
 	}}).validate(t.Context(), t)
 	require.Equal(t, cli.StatusMissing, o.status, o.stdout)
-	require.Contains(t, o.stdout, "13 pass, 18 not measured")
+	require.Contains(t, o.stdout, "7 of 11 baselines are undecided")
 	require.Contains(t, o.stdout, "no ports")
 }
 
@@ -241,11 +195,12 @@ func TestEndToEndRows(t *testing.T) {
 		f := newFakeCluster()
 		f.rates[ProcessTransactions] = rate
 		o, rows := f.validate(t)
-		require.Len(t, rows, 31)
+		require.Len(t, rows, 20)
 		require.Equal(t, want, rows["end-to-end-transactions-throughput"].Verdict)
 		require.Equal(t, baseline.Pass, rows["transactions-throughput"].Verdict)
 		require.True(t, f.plan.OnlySQL)
-		require.Contains(t, o.stdout, "three local processes")
+		require.Contains(t, o.record(t).Coverage, "three local processes")
+		require.Equal(t, want == baseline.Miss, strings.Contains(o.stdout, "1 of 11 baselines misses (transactions, throughput)"), o.stdout)
 	}
 }
 
@@ -258,10 +213,9 @@ func TestParametersReachTheProcesses(t *testing.T) {
 }
 
 func TestLongRunningModeJudgesGrowth(t *testing.T) {
-	const steady = "0 heap-growth 0 goroutine-growth 0 file-growth 0 memory-share 0 cost-growth 0 wait-growth"
 	for _, unit := range []string{"none", HeapGrowthUnit, GoroutineGrowthUnit, FileGrowthUnit, MemoryShareUnit, CostGrowthUnit, WaitGrowthUnit} {
 		f := newFakeCluster()
-		f.soak, f.ending.Growth = strings.Replace(steady, "0 "+unit, "2 "+unit, 1), map[string]string{unit: "node 2 has it"}
+		f.soak, f.ending.Growth = strings.Replace(steadySoak, "0 "+unit, "2 "+unit, 1), map[string]string{unit: "node 2 has it"}
 		o, _ := f.validate(t, "--mode", "long-running", "--duration", "30m", "--queries", "100")
 		require.Equal(t, []any{30 * time.Minute, 0}, []any{f.plan.Soak, f.plan.Queries})
 		if unit == "none" {
@@ -273,25 +227,25 @@ func TestLongRunningModeJudgesGrowth(t *testing.T) {
 	}
 	for duration, status := range map[string]int{"5m": cli.StatusMissing, "15m": cli.StatusMiss} {
 		f := newFakeCluster()
-		f.soak = strings.Replace(steady, "0 ", "0.15 ", 1)
+		f.soak = strings.Replace(steadySoak, "0 ", "0.15 ", 1)
 		o, _ := f.validate(t, "--mode", "long-running", "--duration", duration)
 		require.Equal(t, status, o.status, "the history fills in the first minutes")
 	}
 	f := newFakeCluster()
-	f.soak, f.resources = strings.Replace(steady, "0 wait", "2 wait", 1), f.resources+" 0.9 other-cpu"
+	f.soak, f.resources = strings.Replace(steadySoak, "0 wait", "2 wait", 1), f.resources+" 0.9 other-cpu"
 	_, rows := f.validate(t, "--mode", "long-running")
-	require.Equal(t, baseline.Busy, rows["drift-latency"].Verdict)
+	require.Equal(t, undecided, rows["drift-latency"].Verdict)
 }
 
 func TestVerticalScalingIsShown(t *testing.T) {
-	o, _ := newFakeCluster().validate(t)
+	o, _ := newFakeCluster().validate(t, "--only", "end-to-end")
 	require.Regexp(t, `all resources +half the memory\ntransactions +2,000/s +75 %\n\n`, o.stdout)
 	require.Contains(t, o.file(t, pageFile), "half the memory")
 	require.InDelta(t, 0.75, o.record(t).Vertical[0].Steps[1].Factor, 1e-9)
 
 	f := newFakeCluster()
 	f.half, f.memory = HalfCPUs, 12.6e9
-	o, _ = f.validate(t)
+	o, _ = f.validate(t, "--only", "end-to-end")
 	require.Regexp(t, `half the CPUs\ntransactions +2,000/s +75 %\nHalf the memory would be no limit: a node uses 300 ?MB of its 12.6 ?GB`, o.stdout)
 }
 
@@ -304,7 +258,7 @@ func TestCheckAfterDeployment(t *testing.T) {
 		status int
 		says   string
 	}{
-		{1900, "1MB", cli.StatusOK, "6 pass, 7 not applicable"},
+		{1900, "1MB", cli.StatusOK, "6 of 6 baselines pass"},
 		{1400, "1MB", cli.StatusMiss, "it has lost 30 %"},
 		{2000, "2MB", cli.StatusMissing, "other parameters"},
 	} {
@@ -312,7 +266,7 @@ func TestCheckAfterDeployment(t *testing.T) {
 		f.rates[ProcessTransactions] = x.rate
 		o, _ := f.validate(t, address, "--against", before.dir, "--data-size", x.data)
 		require.Equal(t, x.status, o.status, o.stdout)
-		require.Contains(t, strings.Join(strings.Fields(o.stdout), " "), x.says)
+		require.Contains(t, o.words(), x.says)
 		require.Contains(t, o.file(t, pageFile), " ADDRESS --against", "an address can have a password")
 	}
 }
@@ -327,20 +281,10 @@ func TestBusyRunBeforeDeploymentIsNoBase(t *testing.T) {
 func TestWorstRowAndErrorsAreNamed(t *testing.T) {
 	f := newFakeCluster()
 	f.rates[ProcessQueries], f.rates[ProcessCrossShard] = 1500, 500
-	f.ending.Errors = map[string]string{ProcessQueries + "/nodes=4/clients=20": "9 of SQLSTATE 53200"}
+	f.ending.Errors = map[string]string{ProcessCrossShard + "/nodes=4/clients=20": "9 of SQLSTATE 53200"}
 	o, _ := f.validate(t, "--hosts", "a,b,c,d")
-	require.Contains(t, o.stdout, "worst: cross-shard queries, throughput")
-	require.Contains(t, o.stdout, "Operations failed: 9 of SQLSTATE 53200")
-}
-
-func TestFewTransactionsShowNoVarianceOfLoad(t *testing.T) {
-	for transactions, want := range map[int]baseline.Verdict{5: baseline.Missing, 200: baseline.Miss} {
-		f := newFakeCluster()
-		f.scaled, f.resources = transactions, "0.3 cpu-busy 0.9 load-cv 2 load-max"
-		o, rows := f.validate(t, "--hosts", "local", "--mode", "quick")
-		require.Equal(t, want, rows["scaling-variance"].Verdict, o.stdout)
-		require.Equal(t, want == baseline.Miss, strings.Contains(o.stdout, "times the mean load"), o.stdout)
-	}
+	require.Regexp(t, `> 2,000/s +500/s +miss`, o.stdout)
+	require.Contains(t, o.words(), "Operations failed: 9 of SQLSTATE 53200")
 }
 
 func TestPageHasOneCountOfCases(t *testing.T) {

@@ -5,24 +5,22 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
-	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
-	"github.com/phantomdb/phantomdb/harness/report"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
 // schema is the version of validation.json. It rises when the meaning of a field changes.
-const schema = 1
+const schema = 2
 
 // A record is the result of a validation. The screen, the page and validation.json all show it.
 type record struct {
@@ -39,7 +37,7 @@ type record struct {
 	Seconds    float64         `json:"seconds"` // without the build
 	Rows       []*row          `json:"baselines"`
 	Vertical   verticalScaling `json:"vertical_scaling,omitempty"`
-	ScaleOut   scaleOut        `json:"scale_out,omitempty"`
+	ScaleOut   scaleOutLines   `json:"scale_out,omitempty"`
 	// Accounts say where the time of each benchmark with a baseline went.
 	Accounts []benchmarkAccount `json:"accounts,omitempty"`
 	// Coverage says what the rows have measured.
@@ -52,6 +50,9 @@ type record struct {
 	// Notes are remarks on the whole run.
 	Notes   []string    `json:"notes,omitempty"`
 	Against *comparison `json:"against,omitempty"`
+
+	isPartial bool // it has only the rows of --only, or of a running cluster
+	cpus      int  // of this machine; 0 if the nodes may be elsewhere
 }
 
 // parameters are those that the benchmarks have used. A number that did not apply is absent.
@@ -88,6 +89,10 @@ func (v *validation) conclude(took time.Duration) (*record, error) {
 		Parameters: v.parametersOf(samples), Seconds: took.Round(time.Second).Seconds(), Rows: v.judge(set), Failures: v.failures,
 		Suites: v.suiteResults(set), Notes: v.notes(set), Coverage: v.coverage(), Vertical: verticalScalingOf(set), ScaleOut: scaleOutOf(set),
 	}
+	r.isPartial = len(v.options.only) > 0 || v.options.isDeployed()
+	if !v.options.isDeployed() && !v.options.layout.Hosts.HasRemote() {
+		r.cpus = runtime.GOMAXPROCS(0)
+	}
 	if len(set.Samples) > 0 {
 		r.Machine = set.Samples[0].Machine.String()
 	}
@@ -111,7 +116,7 @@ func (v *validation) conclude(took time.Duration) (*record, error) {
 
 // coverage says what the rows have measured, and returns "" for a running cluster.
 func (v *validation) coverage() string {
-	const layers = "In the rows of the layers all nodes share one process, without sockets or SQL clients, and their scaling is a model."
+	const layers = "In the rows of the layers all nodes share one process, without sockets or SQL clients."
 	switch o := v.options; {
 	case o.isDeployed():
 		return ""
@@ -167,8 +172,7 @@ func (v *validation) suiteResults(set *results.Set) (list []suiteResult) {
 		one := suiteResult{Name: s.title, Cases: []string{}}
 		for _, b := range s.cases {
 			for _, x := range rows {
-				ours := x.Name == v.names[b] || b.role == study && x.Samples[0].Base == b.function()
-				if ours && x.Package == b.importPath() && x.Invalid() < len(x.Samples) {
+				if x.Name == v.names[b] && x.Package == b.importPath() && x.Invalid() < len(x.Samples) {
 					one.Cases = append(one.Cases, x.Name)
 				}
 			}
@@ -193,7 +197,7 @@ func (v *validation) notes(set *results.Set) (list []string) {
 	var changed []string
 	for _, s := range set.Samples {
 		for _, k := range s.Given {
-			if text := k.Name + "=" + k.Value; s.Base != scaling.function() && changesWorkload(k) && !slices.Contains(changed, text) {
+			if text := k.Name + "=" + k.Value; changesWorkload(k) && !slices.Contains(changed, text) {
 				changed = append(changed, text)
 			}
 		}
@@ -212,9 +216,6 @@ func (v *validation) notes(set *results.Set) (list []string) {
 	if soak := v.options.plan().soak; v.processPlan().Includes(ProcessSoak) && soak < minSoak {
 		list = append(list, fmt.Sprintf("a load of %v shows only a fast leak or drift: use a --duration of 15m or more", soak))
 	}
-	if v.onProcesses.LeftOut != "" {
-		list = append(list, v.onProcesses.LeftOut)
-	}
 	if v.throttled >= machineload.Busy {
 		list = append(list, quotaCause(v.quota.CPUs, v.throttled))
 	}
@@ -225,22 +226,6 @@ func (v *validation) notes(set *results.Set) (list []string) {
 func changesWorkload(k results.Key) bool {
 	standard, ok := map[string]string{"nodes": "20", "clients": "20", "data": "1000000", "disk": "", "net": "", "groups": "", "size": "", "disk-unsafe": "false"}[k.Name]
 	return ok && k.Value != standard
-}
-
-// tallies counts the rows by verdict, passes first.
-func (r *record) tallies() (list []report.Tally) {
-	for _, x := range r.Rows {
-		i := slices.IndexFunc(list, func(t report.Tally) bool { return t.Verdict == x.Verdict })
-		if i < 0 {
-			i, list = len(list), append(list, report.Tally{Verdict: x.Verdict})
-		}
-		list[i].Count++
-	}
-	order := append([]baseline.Verdict{baseline.Pass}, severity...)
-	sorting.Func(list, func(a, b report.Tally) int {
-		return cmp.Compare(slices.Index(order, a.Verdict), slices.Index(order, b.Verdict))
-	})
-	return list
 }
 
 func (r *record) writeJSON(w io.Writer) error { return cli.WriteJSON(w, r) }

@@ -3,7 +3,6 @@ package validate
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -13,7 +12,12 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 )
 
-// writeScaleOut writes a line for each case and size of a plan. It meets the limits unless f.scaleOut has other figures for its name.
+// scalingFigures returns those of a sample with the efficiencies of the busiest node and of all, the loss per node, and the variance.
+func scalingFigures(busiest, all, loss, variance float64) string {
+	return fmt.Sprintf("%g efficiency %g mean-efficiency %g node-loss %g load-cv", busiest, all, loss, variance)
+}
+
+// writeScaleOut writes the samples of each case and size of a plan. They meet the limits unless f.scaleOut has other figures for the name.
 func (f *fakeCluster) writeScaleOut(w *strings.Builder, p *ProcessPlan) {
 	if len(p.ScaleOut.Sizes) > 0 {
 		earlier := f.ending
@@ -21,86 +25,96 @@ func (f *fakeCluster) writeScaleOut(w *strings.Builder, p *ProcessPlan) {
 		p.Begin(ScaleOutPart, earlier)
 	}
 	for _, nodes := range p.ScaleOut.Sizes {
-		for _, c := range p.ScaleOut.Cases {
-			name := c.Name(strconv.Itoa(nodes))
+		for _, c := range ScaleOutCases() {
+			name, planned := c.Name(nodes), p.ScaleOut.SamplesOf(c)
 			figures, isPlanted := f.scaleOut[name]
 			if !isPlanted {
-				figures = "1.5 efficiency 0.01 node-loss 0.05 load-cv 0 elections"
+				figures = []string{scalingFigures(0.95, 0.97, 0.01, 0.05)}
 			}
-			fmt.Fprintf(w, "Benchmark%s 600 %s 1.1 load-max 9 calls/op 5e6 max-ns\n", name, figures)
+			for i := 0; i < planned || (isPlanted && i < 3*planned && p.IsNearLimit(name, w.String())); i++ {
+				fmt.Fprintf(w, "Benchmark%s 600 %s 1.1 load-max 9 calls/op 3 reference-calls/op 0 leader-changes\n", name, figures[i%len(figures)])
+			}
 		}
 	}
 }
 
-func TestEachSizeOfTheScaleOutIsJudged(t *testing.T) {
-	statuses := map[baseline.Verdict]int{baseline.Miss: cli.StatusMiss, baseline.Noise: cli.StatusMissing, baseline.Known: cli.StatusMissing, baseline.Busy: cli.StatusMissing}
-	for _, c := range []struct {
-		line, figures, row string
-		verdict            baseline.Verdict
+func TestEachCaseAndSizeIsJudged(t *testing.T) {
+	for _, x := range []struct {
+		ScaleOutCase
+
+		nodes           int
+		figures, missed string
 	}{
-		{"hashed/mix=transfers/nodes=12", "0.86 efficiency 0 node-loss 0 load-cv", "hashed-transfers-linear", baseline.Known},
-		{"default/mix=reads/nodes=25", "0.69 efficiency 0 node-loss 0 load-cv", "default-reads-linear", baseline.Miss},
-		{"default/mix=reads/nodes=50", "0.5 efficiency 0 node-loss 0 load-cv 0.29 reference-busy", "default-reads-linear", baseline.Miss},
-		{"default/mix=reads/nodes=50", "0.5 efficiency 0 node-loss 0 load-cv 0.35 reference-busy", "default-reads-linear", baseline.Busy},
-		{"default/mix=reads/nodes=50", "1 efficiency 0 node-loss 0 load-cv 0.35 reference-busy 0.2 errors/op", "default-reads-linear", baseline.Miss},
-		{"default/mix=reads/nodes=50", "0.5 efficiency 0 node-loss 0 load-cv 0.35 reference-busy 0.005 errors/op", "default-reads-linear", baseline.Busy},
-		{"hashed/mix=reads/nodes=6", "1 efficiency 0.11 node-loss 0 load-cv", "hashed-reads-loss", baseline.Miss},
-		{"default/mix=reads/nodes=50", "1 efficiency 0 node-loss 0.21 load-cv", "default-reads-variance", baseline.Miss},
-		{"default/mix=transfers/nodes=25", "1 efficiency 0 node-loss 0 load-cv 2 elections", "default-transfers-linear", baseline.Noise},
-		{"hashed/mix=cross-shard/nodes=50", "0.1 efficiency 0.5 node-loss 0.5 load-cv", "hashed-reads-linear", baseline.Pass},
+		{ScaleOutCase{HashedTables, Tenants, Transfers}, 12, scalingFigures(0.89, 1, 0, 0), "scaling-linear"},
+		{ScaleOutCase{DefaultTables, RandomKeys, Reads}, 50, scalingFigures(1, 0.89, 0, 0), "scaling-mean"},
+		{ScaleOutCase{HashedTables, RandomKeys, Updates}, 6, scalingFigures(1, 1, 0.11, 0), "scaling-loss"},
+		{ScaleOutCase{DefaultTables, Tenants, Updates}, 25, scalingFigures(1, 1, 0, 0.21), "scaling-variance"},
+		{ScaleOutCase{DefaultTables, Tenants, Reads}, 50, scalingFigures(0.9, 0.9, 0, 0), ""},
+		{ScaleOutCase{HashedTables, RawRandomKeys, Reads}, 50, scalingFigures(0.5, 0.5, 0.5, 0.5), ""},
 	} {
 		f := newFakeCluster()
-		f.scaleOut = map[string]string{ProcessScaleOut + "/tables=" + c.line: c.figures}
+		f.scaleOut = map[string][]string{x.Name(x.nodes): {x.figures}}
 		o, rows := f.validate(t, "--only", "scaling")
-		require.Len(t, rows, 12)
-		require.Equal(t, c.verdict, rows["scale-out-"+c.row].Verdict, c.line)
-		require.Equal(t, c.verdict == baseline.Known, strings.HasPrefix(rows["scale-out-"+c.row].Note, "an open limit: a transfer wakes"), c.line)
-		require.Equal(t, statuses[c.verdict], o.record(t).Status, c.line)
-		require.Len(t, o.record(t).ScaleOut, 30)
+		require.Len(t, o.record(t).ScaleOut, 4*len(ScaleOutCases()))
+		require.Equal(t, x.Load == RawRandomKeys, strings.Contains(o.words(), "reads 50 %, updates 97 %"), o.stdout)
+		if x.missed == "" {
+			require.Equal(t, cli.StatusOK, o.status, o.stdout)
+			continue
+		}
+		require.Equal(t, cli.StatusMiss, o.status, o.stdout)
+		require.Equal(t, map[string]baseline.Verdict{x.missed: baseline.Miss}, o.verdicts(t))
+		require.Equal(t, x.Name(x.nodes), rows[x.missed].Benchmark)
+		require.Contains(t, o.words(), fmt.Sprintf("With %d nodes, %s take", x.nodes, x.ScaleOutCase))
 	}
 }
 
-func TestDisturbedSizeHidesNoLowerEfficiency(t *testing.T) {
-	const name = ProcessScaleOut + "/tables=hashed/mix=transfers/nodes="
-	f := newFakeCluster()
-	f.scaleOut = map[string]string{name + "3": "0.93 efficiency 0 node-loss 0 load-cv 4 elections", name + "12": "0.81 efficiency 0 node-loss 0 load-cv"}
-	_, rows := f.validate(t, "--only", "scaling")
-	require.Equal(t, name+"12", rows["scale-out-hashed-transfers-linear"].Benchmark)
-	require.Equal(t, baseline.Known, rows["scale-out-hashed-transfers-linear"].Verdict)
-}
-
-func TestCrowdedSizeExcusesNoOtherMiss(t *testing.T) {
-	const name = ProcessScaleOut + "/tables=hashed/mix=transfers/nodes="
-	f := newFakeCluster()
-	f.scaleOut = map[string]string{name + "12": "0.6 efficiency 0 node-loss 0 load-cv", name + "50": "0.5 efficiency 0 node-loss 0 load-cv 0.4 reference-busy"}
-	_, rows := f.validate(t, "--only", "scaling")
-	require.Equal(t, baseline.Miss, rows["scale-out-hashed-transfers-linear"].Verdict)
-}
-
-// The sizes before a failure would pass.
-func TestFailedScaleOutDoesNotPass(t *testing.T) {
-	for err, status := range map[error]int{errors.New("a wrong sum"): cli.StatusMiss, ErrNotMeasured: cli.StatusMissing} {
+func TestCaseNearItsLimitGetsMoreSamples(t *testing.T) {
+	name := ScaleOutCase{DefaultTables, Tenants, Reads}.Name(12)
+	low, high := scalingFigures(0.88, 1, 0, 0), scalingFigures(0.92, 1, 0, 0)
+	for _, x := range []struct {
+		figures []string
+		verdict baseline.Verdict
+		samples int
+	}{
+		{[]string{low}, baseline.Miss, 6},
+		{[]string{high, high, low}, baseline.Pass, 6},
+		{[]string{high, low, low, low, low, low, low, low, low}, baseline.Miss, 8},
+		{[]string{low, low, low, low, high, high, high, high, high}, baseline.Pass, 8},
+		{[]string{low, low, high}, undecided, 18},
+	} {
 		f := newFakeCluster()
-		f.ending.ScaleOutFailure = err
-		o, rows := f.validate(t, "--only", "scaling")
-		require.Equal(t, baseline.Missing, rows["scale-out-hashed-reads-linear"].Verdict)
-		require.Equal(t, status, o.record(t).Status)
+		f.scaleOut = map[string][]string{name: x.figures}
+		o, rows := f.validate(t, "--only", "scaling", "--mode", "quick")
+		require.Equal(t, []any{x.verdict, x.samples}, []any{rows["scaling-linear"].Verdict, rows["scaling-linear"].Samples}, o.stdout)
 	}
 }
 
-func TestThreeNodesShowNoScaling(t *testing.T) {
-	_, rows := newFakeCluster().validate(t, "--only", "scaling", "--nodes", "3")
-	require.Equal(t, baseline.Missing, rows["scale-out-hashed-reads-linear"].Verdict)
+// The sizes before a failure would pass, and so would those that fit a small machine.
+func TestUnfinishedScalingDoesNotPass(t *testing.T) {
+	for says, x := range map[string]struct {
+		ending ProcessResults
+		status int
+	}{
+		"a wrong sum":            {ProcessResults{ScaleOutFailure: errors.New("a wrong sum")}, cli.StatusMiss},
+		"not measured":           {ProcessResults{ScaleOutFailure: ErrNotMeasured}, cli.StatusMissing},
+		"too large: use a large": {ProcessResults{LeftOut: "too large"}, cli.StatusMissing},
+	} {
+		f := newFakeCluster()
+		f.ending = x.ending
+		o, rows := f.validate(t, "--only", "scaling")
+		require.Equal(t, undecided, rows["scaling-linear"].Verdict)
+		require.Equal(t, x.status, o.status)
+		require.Contains(t, o.words(), says)
+	}
 }
 
-func TestSizesOfTheScaleOut(t *testing.T) {
+func TestSizesOfTheScaling(t *testing.T) {
 	for args, sizes := range map[string][]int{
-		"--only scaling": {3, 6, 12, 25, 50}, "--only scaling --nodes 20": {3, 6, 12, 20}, "--only scaling --mode quick --nodes 50": {3, 12, 50}, "--hosts a,b,c": nil,
+		"": {6, 12, 25, 50}, "--nodes 5": {6, 12, 25, 50}, "--mode quick": {12}, "--hosts a,b,c": {6, 12, 25, 50}, "--mode stress": nil, "--only end-to-end": nil,
+		"--only scaling --nodes 20": {6, 12, 20}, "--only scaling --nodes 3": {6}, "--only scaling --mode quick --nodes 50": {12, 50},
 	} {
 		f := newFakeCluster()
-		f.ending.LeftOut = "it leaves some out"
-		o, _ := f.validate(t, strings.Fields(args)...)
+		f.validate(t, strings.Fields(args)...)
 		require.Equal(t, sizes, f.plan.ScaleOut.Sizes, args)
-		require.Contains(t, o.record(t).Notes, f.ending.LeftOut)
 	}
 }

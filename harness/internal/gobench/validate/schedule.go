@@ -2,7 +2,6 @@ package validate
 
 import (
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
@@ -13,8 +12,6 @@ type step struct {
 	task // its phase is the title of the suite
 
 	benchmark benchmark
-	name      string // of the case, with the options; known after the build
-	size      string // the number of nodes, in a step of the study
 	args, env []string
 	// profiled is set for a run that only explains a case. Profiles cost time, so its sample is not a result.
 	profiled bool
@@ -24,8 +21,6 @@ type step struct {
 const (
 	startWork     = time.Second // to start and fill a cluster, and to check it afterwards
 	operationWork = 300 * time.Microsecond
-	studyWork     = 4 * time.Second       // for the measured transactions, which the quick mode cuts short
-	nodePairWork  = 10 * time.Millisecond // each node of the study first writes to the shards of all others
 )
 
 // shortDuration keeps a standard run short. It is the default there for a timed case without a baseline, and for SQL without --hosts.
@@ -35,8 +30,8 @@ const shortDuration = 18 * time.Second
 // machine. The confidence interval of six samples reaches to the worst one, so one slow second would take the verdict away.
 const tightFactor = 2
 
-// schedule returns the steps of a validation. The samples of a case are interleaved with those of the other cases, the profiles and the
-// study, so that a short disturbance of the machine cannot reach all of them. The brief cases come last, because no row waits for them.
+// schedule returns the steps of a validation. The samples of a case are interleaved with those of the other cases and the
+// profiles, so that a short disturbance of the machine cannot reach all of them. The brief cases come last.
 func (v *validation) schedule() (steps []step) {
 	plan := v.options.plan()
 	var repeated, again, once, last []step
@@ -57,10 +52,8 @@ func (v *validation) schedule() (steps []step) {
 				if v.options.mode == benchmode.Standard {
 					again = append(again, v.options.countedStep(base))
 				}
-			case study:
-				once = append(once, v.options.studySteps(base)...)
 			}
-			if b.role != study && hasBaseline(b) {
+			if hasBaseline(b) {
 				base.profiled, base.length = true, max(plan.brief, time.Second) // a hundred samples per processor
 				base.args, base.env = []string{"-test.benchtime=" + base.length.String()}, []string{"PHANTOM_PROFILE=cpu,mutex"}
 				once = append(once, base)
@@ -76,6 +69,16 @@ func (v *validation) schedule() (steps []step) {
 		steps = append(steps, slices.Repeat(again, tightFactor-1)...)
 	}
 	return append(steps, last...)
+}
+
+// samplesIn returns how many of some steps measure a sample of the same case.
+func (s step) samplesIn(steps []step) (n int) {
+	for _, other := range steps {
+		if other.benchmark == s.benchmark && !other.profiled {
+			n++
+		}
+	}
+	return n
 }
 
 // lasting returns the step with a measured time.
@@ -103,19 +106,4 @@ func (o *options) countedStep(s step) step {
 		s = s.lasting(plan.duration / time.Duration(plan.samples))
 	}
 	return s
-}
-
-// studySteps returns the rounds of the scaling study. Its time is virtual, so few samples are enough.
-func (o *options) studySteps(base step) (steps []step) {
-	for _, nodes := range slices.Concat(o.plan().sizes, o.plan().unjudgedSizes) {
-		s := base
-		s.size = strconv.Itoa(nodes)
-		s.args, s.env = []string{"-test.benchtime=1x"}, []string{"PHANTOM_NODES=" + s.size}
-		s.work += time.Duration(nodes*nodes) * nodePairWork
-		if o.mode != benchmode.Quick {
-			s.work += studyWork
-		}
-		steps = append(steps, s)
-	}
-	return steps
 }

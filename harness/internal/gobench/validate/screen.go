@@ -1,7 +1,6 @@
 package validate
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -9,9 +8,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/phantomdb/phantomdb/harness/internal/finding"
-
 	"github.com/phantomdb/phantomdb/harness/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/measure"
@@ -20,20 +18,28 @@ import (
 // screenWidth is the width at which sentences are wrapped.
 const screenWidth = 100
 
-// writeScreen prints the record.
-func (r *record) writeScreen(c *cli.Console) {
+// writeScreen prints the verdict, each baseline once, and the tightest row with its cause. page is the path of the report.
+func (r *record) writeScreen(c *cli.Console, page string) {
+	word := map[int]string{cli.StatusOK: "PASS", cli.StatusMiss: "MISS", cli.StatusMissing: "UNDECIDED"}[r.Status]
 	paint := map[int]cli.Paint{cli.StatusOK: cli.Green, cli.StatusMiss: cli.Red, cli.StatusMissing: cli.Yellow}[r.Status]
-	fmt.Fprintln(c.Out, c.Paint(paint, r.headline()))
-	wrap(c.Out, "", strings.TrimSuffix(r.heading(textfmt.Plural(r.cases(), "case"))+"; "+r.Machine, "; ")+"; "+cli.Clock(time.Duration(r.Seconds)*time.Second))
-	fmt.Fprintln(c.Out)
+	took := ", in " + cli.Clock(time.Duration(r.Seconds)*time.Second)
+	if r.cpus > 0 {
+		took += " on " + textfmt.Plural(r.cpus, "core")
+	}
+	fmt.Fprintf(c.Out, "%s  %s%s\n\n", c.Paint(paint, word), r.Verdict, took)
 	r.table().Write(c, c.Out)
 	fmt.Fprintln(c.Out)
-	r.ScaleOut.writeTable(c)
-	r.Vertical.writeTable(c)
-	if r.Coverage != "" {
-		wrap(c.Out, "", r.Coverage)
+	if r.isPartial { // the user has asked for these
+		r.ScaleOut.writeTable(c)
+		r.Vertical.writeTable(c)
 	}
-	for _, note := range append(r.rowNotes(), r.Notes...) {
+	if raw := r.ScaleOut.describeRaw(); raw != "" {
+		wrap(c.Out, "", raw+r.describeLargerSizes())
+	}
+	for _, reason := range r.reasons() {
+		wrap(c.Out, "", reason)
+	}
+	for _, note := range r.Notes {
 		wrap(c.Out, "note: ", note)
 	}
 	if r.Against != nil {
@@ -42,22 +48,21 @@ func (r *record) writeScreen(c *cli.Console) {
 	for _, f := range r.Failures {
 		fmt.Fprintf(c.Out, "%s %s\n%s\n", c.Paint(cli.Red, "failed:"), f.Benchmark, f.Output)
 	}
-	finding.Print(c, finding.Rows(r.findings(), 1+maxRecommendations))
-	fmt.Fprintf(c.Out, "\n%s\n", c.Paint(paint, r.Verdict))
+	if b := r.Bottleneck; b != nil {
+		wrap(c.Out, "tightest: ", b.Summary+" "+b.Cause)
+	}
+	if len(r.Recommendations) > 0 && r.Status == cli.StatusMiss {
+		wrap(c.Out, "next step: ", r.Recommendations[0].Action)
+	}
+	fmt.Fprintln(c.Out, "report:", page)
 }
 
-// headline returns the verdict with the worst row that has not passed.
-func (r *record) headline() string {
-	x := slices.MinFunc(r.Rows, func(a, b *row) int {
-		return cmp.Or(slices.Index(severity, a.Verdict)-slices.Index(severity, b.Verdict), cmp.Compare(a.headroom(), b.headroom()))
-	})
-	if missed := r.missOfMode(); missed != nil {
-		x = missed
+// describeLargerSizes says that the quick mode has not measured the whole baseline.
+func (r *record) describeLargerSizes() string {
+	if r.Mode != benchmode.Quick || r.isPartial {
+		return ""
 	}
-	if x.Verdict == baseline.Pass || x.Verdict == baseline.NotApplicable {
-		return r.Verdict
-	}
-	return r.Verdict + "; worst: " + x.title()
+	return fmt.Sprintf(" The standard mode goes to %d nodes.", LargestCluster)
 }
 
 // cases counts the cases of the suites. The page has its own count, which includes the probes of the stages.
@@ -85,49 +90,37 @@ func (r *record) heading(facts ...string) string {
 	return strings.Join(parts, ", ")
 }
 
-// table returns the rows as a table.
+// table returns the lines as a table.
 func (r *record) table() *cli.Table {
-	t := &cli.Table{Head: []string{"", "", "measured", "baseline", "margin", "verdict"}, Right: []bool{false, false, true, true, true, false, true}}
+	t := &cli.Table{Head: []string{"baseline", "", "limit", "measured", "verdict"}, Right: []bool{false, false, true, true, false, true}}
 	if r.Against != nil {
 		t.Head = append(t.Head, "change")
 	}
-	for _, x := range r.Rows {
-		margin, verdict, paint := "-", string(x.Verdict), cli.Yellow
-		if x.Margin != nil {
-			margin = fmt.Sprintf("%+.0f %%", 100**x.Margin)
+	paints, subject := map[baseline.Verdict]cli.Paint{baseline.Pass: cli.Green, baseline.Miss: cli.Red, undecided: cli.Yellow}, ""
+	for _, l := range r.lines() {
+		cells := []cli.Cell{{}, {Text: l.quantity}, {Text: l.limitText()}, {Text: l.valueText() + l.errorText()}, cli.Text(string(l.Verdict), paints[l.Verdict])}
+		if l.subject != subject {
+			cells[0].Text, subject = l.subject, l.subject
 		}
-		if p, ok := map[baseline.Verdict]cli.Paint{baseline.Pass: cli.Green, baseline.Miss: cli.Red, baseline.NotApplicable: cli.Dim}[x.Verdict]; ok {
-			paint = p
-		}
-		if x.IsModel {
-			verdict += " (model)"
-		}
-		if r.Indicative && x.Value != nil && x.Verdict != baseline.Pass && !x.benchmark.isOfOneMode() {
-			verdict += " (indicative)"
-		}
-		cells := []cli.Cell{{Text: x.Subject}, {Text: x.Quantity}, {Text: x.valueText()}, {Text: x.limitText()}, {Text: margin}, cli.Text(verdict, paint)}
-		if x.Change != nil {
-			cells = append(cells, cli.Cell{Text: x.Change.String()})
+		if l.Change != nil {
+			cells = append(cells, cli.Cell{Text: l.Change.String()})
 		}
 		t.Add(cells...)
 	}
 	return t
 }
 
-// rowNotes returns the reasons of the verdicts that are no pass, and the errors of models. Subjects with the same reason share a line.
-func (r *record) rowNotes() (list []string) {
+// reasons returns the notes of the lines that have not passed. Subjects with the same one share it.
+func (r *record) reasons() (list []string) {
 	var notes []string
 	subjects := map[string]string{}
-	for _, x := range r.Rows {
-		statesError := x.isEfficiencyOfStudy() || (x.IsModel && x.benchmark.isOnProcesses())
-		if x.Note == "" || (x.Verdict == baseline.Pass && !statesError) {
-			continue
-		}
-		switch known := subjects[x.Note]; {
+	for _, l := range r.lines() {
+		switch known := subjects[l.Note]; {
+		case l.Note == "" || l.Verdict == baseline.Pass:
 		case known == "":
-			notes, subjects[x.Note] = append(notes, x.Note), x.Subject
-		case !strings.HasSuffix(known, x.Subject):
-			subjects[x.Note] += ", " + x.Subject
+			notes, subjects[l.Note] = append(notes, l.Note), l.subject
+		case !strings.HasSuffix(known, l.subject):
+			subjects[l.Note] += ", " + l.subject
 		}
 	}
 	for _, note := range notes {
@@ -139,7 +132,7 @@ func (r *record) rowNotes() (list []string) {
 // isShare reports whether the row's value is a percentage, and no time, rate, factor or size.
 func (r *row) isShare() bool {
 	unit := r.finding.Entry.Unit
-	return r.Kind == baseline.Scaling || (!measure.Timed(unit) && !slices.Contains([]string{CostRatioUnit, SyncRatioUnit, ReadUnit}, unit))
+	return !measure.Timed(unit) && !slices.Contains([]string{CostRatioUnit, SyncRatioUnit, ReadUnit}, unit)
 }
 
 // valueText formats the measured value, "-" if there is none.
@@ -148,6 +141,14 @@ func (r *row) valueText() string {
 		return "-"
 	}
 	return r.format(*r.Value)
+}
+
+// errorText formats half the width of the confidence interval of a share, "" if there is none.
+func (r *row) errorText() string {
+	if !r.isShare() || r.Low == nil || r.High == nil {
+		return ""
+	}
+	return fmt.Sprintf(" ± %.0f", 50*(*r.High-*r.Low))
 }
 
 // limitText formats the baseline.

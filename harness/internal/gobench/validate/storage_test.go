@@ -60,7 +60,7 @@ func TestStorageMissIsNotIndicative(t *testing.T) {
 	f.storage = map[string]float64{"size-count-cpu": 2}
 	o, _ := f.validate(t, "--mode", "stress")
 	require.Equal(t, cli.StatusMiss, o.status, o.stdout)
-	require.Regexp(t, `6\.0x +< 3\.0x +-100 % +miss\n`, o.stdout)
+	require.Regexp(t, `< 3\.0x +6\.0x +miss\n`, o.stdout)
 }
 
 func TestFailureOfStorageWithdrawsOnlyItsOwnRows(t *testing.T) {
@@ -70,7 +70,7 @@ func TestFailureOfStorageWithdrawsOnlyItsOwnRows(t *testing.T) {
 		o, rows := f.validate(t, "--mode", "long-running", "--only", "age,idle")
 		require.Equal(t, status, o.status, o.stdout)
 		require.Contains(t, o.stdout, err.Error())
-		require.Equal(t, baseline.Missing, rows["age-queue-oldest"].Verdict)
+		require.Equal(t, undecided, rows["age-queue-oldest"].Verdict)
 		require.Equal(t, baseline.Pass, rows["idle-cpu"].Verdict)
 	}
 }

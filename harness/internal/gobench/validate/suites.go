@@ -20,8 +20,6 @@ const (
 	timed
 	// counted cases run --transactions or --queries operations in each sample.
 	counted
-	// study is the scaling study, which runs for each number of nodes.
-	study
 )
 
 // A benchmark is a case of a suite.
@@ -53,7 +51,6 @@ var (
 	transactions = benchmark{"txn", "Transactions/nodes=20/clients=20", counted}
 	queries      = benchmark{"query", "Queries/nodes=20/clients=20", counted}
 	crossShard   = benchmark{"query", "QueriesCrossShard/nodes=20/clients=20", counted}
-	scaling      = benchmark{"harness/scale", "Scaling/time=virtual/nodes=*", study}
 )
 
 // localSuites run clusters on this machine. docs/reference/suites.md lists the other benchmarks of each.
@@ -93,7 +90,6 @@ var localSuites = []suite{
 		{"cluster", "ConcurrentManagement/nodes=5/clients=20", brief},
 		{"txn", "Contention/theta=0.99/policy=detect", brief},
 	}},
-	{"scaling study", []benchmark{scaling}},
 }
 
 // A criterion is the definition of a row.
@@ -103,7 +99,8 @@ type criterion struct {
 	local             benchmark // measures it without --hosts
 }
 
-const linearEntry, lossEntry, gainEntry = "scaling-linear", "scaling-loss", "scaling-gain"
+// The queries have reads by key among them. They measure the baseline of cross-shard queries too, and so do the rows on processes.
+const queriesSubject, crossShardSubject, endToEndSubject = "queries", "cross-shard queries", ", end to end"
 
 var criteria = []criterion{
 	{"cluster operations", "mean latency", "cluster-latency", clusterOps},
@@ -112,13 +109,10 @@ var criteria = []criterion{
 	{"consensus commands", "throughput", "consensus-throughput", commands},
 	{"transactions", "mean latency", "transactions-latency", transactions},
 	{"transactions", "throughput", "transactions-throughput", transactions},
-	{"queries", "mean latency", "queries-latency", queries},
-	{"queries", "throughput", "queries-throughput", queries},
-	{"cross-shard queries", "mean latency", "cross-shard-latency", crossShard},
-	{"cross-shard queries", "throughput", "cross-shard-throughput", crossShard},
-	{"scaling", "efficiency of 50 nodes", linearEntry, scaling},
-	{"scaling", "loss per added node", lossEntry, scaling},
-	{"scaling", "variance of load", "scaling-variance", scaling},
+	{queriesSubject, "mean latency", "queries-latency", queries},
+	{queriesSubject, "throughput", "queries-throughput", queries},
+	{crossShardSubject, "mean latency", "cross-shard-latency", crossShard},
+	{crossShardSubject, "throughput", "cross-shard-throughput", crossShard},
 }
 
 // cases returns those of all suites.

@@ -17,6 +17,7 @@ var metricNames = map[string]string{
 	"msgs/op": "messages per op", "calls/op": "RPCs per op", "commands/op": "applied commands per op", "frames/op": "network frames per op",
 	"wire-B/op": "network bytes per op", "disk-B/op": "disk bytes per op", "fsyncs/op": "fsyncs per op", "errors/op": "errors per op",
 	"load-cv": "variance of load", "load-max": "busiest node's load over the mean", "efficiency": "scaling efficiency", "elections": "leader changes",
+	"mean-efficiency": "scaling efficiency of all nodes", "leader-changes": "leader changes",
 	"cpu-busy": "CPU utilization", "disk-busy": "disk utilization", "capacity-ops/s": "capacity", "peak-ops/s": "peak throughput",
 	"peak-share": "goodput under overload", "recover-ns": "recovery time", "excess-recover-ns": "recovery time beyond the backlog",
 	"cost-ratio": "CPU time relative to small or fresh data", "memory-share": "resident memory over its limit", "read-B": "bytes read",

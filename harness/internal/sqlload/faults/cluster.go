@@ -39,8 +39,6 @@ type Options struct {
 	IsFaulty bool
 	// Generators run the clients, and must reach the nodes. Default: this process.
 	Generators agent.Hosts
-	// MostNodes returns the size of a later cluster on the same hosts, whose ports are checked too. It may be nil.
-	MostNodes func(agent.Hosts) int
 	// Flags are further flags of phantom serve, and Env its further variables.
 	Flags, Env []string
 }
