@@ -23,6 +23,8 @@ const (
 	splitPause = 150 * time.Millisecond
 	// maxSplitDelay replaces it while a shard is well above the size limit, which may also be one that cannot be split.
 	maxSplitDelay = 5 * time.Second
+	// maxOutgrownTime bounds all these delays together: the splits may lag for as long as a bulk load lasts.
+	maxOutgrownTime = time.Minute
 	// maxNewTime bounds how long a table stays new after its last split or copied replica, if its leaders do not come to rest.
 	maxNewTime = 10 * time.Second
 )
@@ -37,6 +39,7 @@ type tableWatch struct {
 type watchedTable struct {
 	shards            int
 	splitAt, newUntil time.Time
+	outgrownAt        time.Time // the last moment without a shard well above the size limit
 }
 
 // addTables adds the tables with several shards to the input of a plan, which must have all shards of the state.
@@ -80,11 +83,14 @@ func (w *tableWatch) addTables(n *Node, state *meta.State, p *placement.State) {
 		if t.shards != count && before != nil {
 			t.splitAt, t.newUntil = now, now.Add(maxNewTime)
 		}
+		if !outgrown[id] || t.shards == 0 {
+			t.outgrownAt = now
+		}
 		t.shards = count
 		w.tables[id] = t
 		isPausing := now.Sub(t.splitAt) < splitPause
 		w.isPausing = w.isPausing || isPausing
-		if isPausing || splitting[id] || (outgrown[id] && now.Sub(t.splitAt) < maxSplitDelay) {
+		if isPausing || splitting[id] || (outgrown[id] && now.Sub(t.splitAt) < maxSplitDelay && now.Sub(t.outgrownAt) < maxOutgrownTime) {
 			p.SplittingTables = append(p.SplittingTables, id)
 		}
 		if now.Before(t.newUntil) {

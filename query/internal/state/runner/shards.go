@@ -12,8 +12,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/txn"
 )
 
 // EnsureShards creates shards for the catalog, and for all tables if they share one.
@@ -156,7 +156,7 @@ func (r *Runner) awaitSpread(ctx context.Context, g catalog.Group) {
 	defer cancel()
 	for hasChanged := true; ctx.Err() == nil; {
 		view, _ := r.Node.View()
-		isMoving, overlaps, hasReplica := false, false, map[consensus.NodeID]bool{}
+		isMoving, overlaps, hasReplica := false, false, map[txn.NodeID]bool{}
 		for _, shard := range view.In(spanOf(g)) {
 			_, moves := view.Move(shard.ID)
 			isMoving = isMoving || moves
@@ -173,13 +173,22 @@ func (r *Runner) awaitSpread(ctx context.Context, g catalog.Group) {
 			patience = maxMoveGap
 		}
 		pause, endPause := context.WithTimeout(ctx, patience)
-		_, err := r.Node.Await(pause, func(s *meta.State) bool { return s.Placed != view.Placed })
+		_, err := r.Node.Await(pause, func(s *meta.State) bool { return !isPlacedAlike(view, s, g) })
 		endPause()
-		if errors.Is(err, consensus.ErrClosed) {
+		if errors.Is(err, txn.ErrClosed) {
 			return
 		}
 		hasChanged = err == nil
 	}
+}
+
+// isPlacedAlike reports whether the shards of a group have the same members and moves in two states. Other shards may move for hours.
+func isPlacedAlike(a, b *meta.State, g catalog.Group) bool {
+	return slices.EqualFunc(a.In(spanOf(g)), b.In(spanOf(g)), func(x, y *meta.Shard) bool {
+		_, movesInA := a.Move(x.ID)
+		_, movesInB := b.Move(y.ID)
+		return x.Version == y.Version && movesInA == movesInB
+	})
 }
 
 // maxConcurrentSplits bounds the splits of one group that are under way. Each wakes at every change of the cluster's state.
