@@ -15,6 +15,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/disk"
+	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
@@ -26,6 +27,8 @@ type Facts struct {
 	Machine string
 	// CPUs are those that a Go program uses, within a quota of its control group.
 	CPUs int
+	// AvailableBytes is the memory for new processes.
+	AvailableBytes int64
 	// Dir is the agent's directory.
 	Dir        string
 	FileSystem string
@@ -42,6 +45,7 @@ var (
 
 func (s *server) facts(context.Context, none) (f Facts, err error) {
 	f = Facts{Address: ownAddress(), Machine: machineID(), CPUs: runtime.GOMAXPROCS(0), Dir: s.dir, FileSystem: disk.FileSystem(s.dir), FreeBytes: freeBytes(s.dir)}
+	f.AvailableBytes = machineload.AvailableBytes()
 	f.SyncTime, err = disk.FlushTime(s.dir)
 	return f, err
 }

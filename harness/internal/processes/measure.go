@@ -106,11 +106,7 @@ func (s *session) measureLayout(ctx context.Context, c *cli.Console) error {
 	if err != nil {
 		return err
 	}
-	for _, h := range b.Hosts {
-		if err := disk.Judge("the directory of "+h.Name, h.FileSystem, h.SyncTime); err != nil {
-			s.results.NotDurable = err
-		}
-	}
+	s.checkDisks(b.Hosts)
 	for i, label := range b.allHosts().Labels() {
 		s.results.Hosts = append(s.results.Hosts, report.Fact{Name: "Host " + label, Value: b.allHosts()[i].Summary()})
 	}
@@ -120,6 +116,15 @@ func (s *session) measureLayout(ctx context.Context, c *cli.Console) error {
 	b.Close()
 	s.results.Failure = err
 	return nil
+}
+
+// checkDisks notes a host whose syncs cost nothing.
+func (s *session) checkDisks(hosts agent.Hosts) {
+	for _, h := range hosts {
+		if err := disk.Judge("the directory of "+h.Name, h.FileSystem, h.SyncTime); err != nil {
+			s.results.NotDurable = err
+		}
+	}
 }
 
 func (b *bed) tables() shop { return b.shop }

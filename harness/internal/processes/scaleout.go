@@ -2,6 +2,7 @@ package processes
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -58,7 +59,14 @@ func (c *comparison) measureSize(ctx context.Context, nodes int) error {
 		return err
 	}
 	defer all.close()
-	return all[0].blame(ctx, c.measureCases(ctx, all))
+	for _, b := range all {
+		c.checkDisks(b.Hosts)
+	}
+	err = c.measureCases(ctx, all)
+	for i := 0; i < len(all) && !errors.Is(err, validate.ErrNotMeasured); i++ { // some hosts may have only nodes of the reference
+		err = all[i].blame(ctx, err)
+	}
+	return err
 }
 
 // measureCases measures the first cluster of a fleet against the others.

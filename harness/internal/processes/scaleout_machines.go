@@ -1,12 +1,10 @@
 package processes
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
-	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
@@ -14,8 +12,6 @@ import (
 const (
 	bytesPerProcess = 120 << 20
 	processesPerCPU = 51
-	// unknownMemory is assumed to be available on another machine, and where the system does not say.
-	unknownMemory = 4 << 30
 )
 
 // machines has the resources of all hosts together.
@@ -37,11 +33,7 @@ func (s *session) measureMachines(ctx context.Context) (m machines, _ error) {
 			continue
 		}
 		isCounted[h.Machine] = true
-		var available int64
-		if h.IsHere() {
-			available = machineload.AvailableBytes()
-		}
-		m.cpus, m.availableBytes = m.cpus+h.CPUs, m.availableBytes+cmp.Or(available, unknownMemory)
+		m.cpus, m.availableBytes = m.cpus+h.CPUs, m.availableBytes+h.AvailableBytes
 	}
 	return m, nil
 }

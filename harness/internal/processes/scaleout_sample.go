@@ -46,13 +46,19 @@ func (s side) done(sample int) (sum float64) {
 	return sum
 }
 
+// meanNanos returns the CPU time of the mean node in a sample.
+func (s side) meanNanos(sample int) (mean float64) {
+	for _, nanos := range s.cpu[sample] {
+		mean += float64(nanos) / float64(len(s.cpu[sample]))
+	}
+	return mean
+}
+
 // costs returns the CPU time for an operation in a sample: that of all nodes, and the same if all were as busy as the busiest.
 func (s side) costs(sample int) (ofAll, ofBusiest float64) {
-	cpu, done := s.cpu[sample], s.done(sample)
-	for _, nanos := range cpu {
-		ofAll += float64(nanos)
-	}
-	return ofAll / done, float64(cpu[s.busiest]) * float64(len(cpu)) / done
+	cpu := s.cpu[sample]
+	perOperation := float64(len(cpu)) / s.done(sample)
+	return s.meanNanos(sample) * perOperation, float64(cpu[s.busiest]) * perOperation
 }
 
 // efficiencies returns the operations per CPU time of all nodes, and per CPU time of the busiest one, relative to those of a reference.
@@ -91,8 +97,7 @@ func divide(samples []fleetSample, nodes int) scaleOutCase {
 func (x scaleOutCase) figures(sample int, smaller efficiencyAt) figures {
 	cpu := x.cluster.cpu[sample]
 	values := figures(output.Figures(x.cluster.results[sample][0]))
-	delete(values, "invalid") // a generator that shares the crowded CPUs voids only the latencies, which no row judges
-	if slices.ContainsFunc(x.reference.results[sample], hasManyErrors) {
+	if slices.ContainsFunc(x.reference.results[sample], func(r *loadtest.Result) bool { return hasManyErrors(r) || r.InvalidReason() != "" }) {
 		values["invalid"] = 1
 	}
 	values[validate.MeanEfficiencyUnit], values[validate.EfficiencyUnit] = x.cluster.efficiencies(sample, x.reference)
@@ -100,6 +105,7 @@ func (x scaleOutCase) figures(sample int, smaller efficiencyAt) figures {
 	values[validate.NodeLossUnit] = efficiencyAt{len(cpu), values[validate.EfficiencyUnit]}.lossSince(smaller)
 	values["load-cv"], _, _ = measure.Variation(make([]int64, len(cpu)), cpu)
 	all, busiest := x.cluster.costs(sample)
+	values[validate.SaturationUnit] = x.cluster.meanNanos(sample) / x.reference.meanNanos(sample)
 	values["cpu-ns/op"], values["busiest-cpu-ns/op"], values["load-max"] = all, busiest/float64(len(cpu)), busiest/all
 	return values
 }

@@ -58,6 +58,7 @@ func TestEfficienciesOfASample(t *testing.T) {
 		values := divide(c.samples, 5).figures(0, efficiencyAt{})
 		for unit, want := range map[string]float64{
 			validate.MeanEfficiencyUnit: c.all, validate.EfficiencyUnit: c.busiest, "load-cv": c.variance, validate.OwnEfficiencyUnit: 1, validate.OwnMeanEfficiencyUnit: 1,
+			validate.SaturationUnit: 1 / c.all,
 		} {
 			require.InDelta(t, want, values[unit], 1e-9, "%s: %s", name, unit)
 		}
@@ -70,6 +71,16 @@ func TestReferenceIsComparedWithItself(t *testing.T) {
 	values := divide([]fleetSample{s}, 6).figures(0, efficiencyAt{})
 	require.InDelta(t, 1.1, values[validate.OwnMeanEfficiencyUnit], 1e-9)
 	require.InDelta(t, 1.3, values[validate.OwnEfficiencyUnit], 1e-9)
+}
+
+// The two sides may not have run at the same time then.
+func TestLateGeneratorVoidsASample(t *testing.T) {
+	for cluster := range 3 {
+		s := sampleWith(100, 100, 100, 100)
+		require.NotContains(t, divide([]fleetSample{s}, 4).figures(0, efficiencyAt{}), "invalid")
+		s.results[cluster].Invalid = "it began late"
+		require.Contains(t, divide([]fleetSample{s}, 4).figures(0, efficiencyAt{}), "invalid")
+	}
 }
 
 func TestCountsAreThoseOfAllSamples(t *testing.T) {

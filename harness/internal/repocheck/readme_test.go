@@ -24,7 +24,7 @@ func TestReadmeOrder(t *testing.T) {
 	for i, landmark := range []string{
 		`regress `, `go tool phantom validate`, `go test \./\.\.\.`,
 		`go test -run='\^\$' -bench=`, `go tool benchstat old\.txt new\.txt`, `go test -run='\^\$' -bench=\. \./\.\.\.`,
-		`\| package \| benchmark \| baseline `, `## Pull requests`, `## The nightly job`, `## For any PostgreSQL`, `## The database`, `go tool phantom serve`,
+		`baseline +limit +measured `, `## Pull requests`, `## The nightly job`, `## For any PostgreSQL`, `## The database`, `go tool phantom serve`,
 	} {
 		at := regexp.MustCompile(`(?m)^ *` + landmark).FindStringIndex(text)
 		require.NotNil(t, at, "no line begins with %s", landmark)

@@ -9,6 +9,3 @@ func ProcessTime(int) time.Duration { return 0 }
 
 // Read returns an unknown reading.
 func Read() Reading { return Reading{} }
-
-// AvailableBytes returns 0: the memory for new processes is unknown.
-func AvailableBytes() int64 { return 0 }

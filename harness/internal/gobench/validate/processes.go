@@ -298,7 +298,7 @@ func (v *validation) amendOnProcesses(f *baseline.Finding, b benchmark, set *res
 	case b.isOfStorage():
 		v.amendStorage(f, b)
 	case b == scaleOut:
-		v.amendScaleOut(f)
+		v.amendScaleOut(f, set)
 	case isCutShort && errors.Is(r.Failure, ErrNotMeasured):
 		f.Verdict, f.Note = baseline.Missing, r.Failure.Error()
 	case isCutShort && f.Verdict != baseline.Miss: // the samples before the failure are a biased selection
@@ -314,7 +314,7 @@ func (v *validation) amendOnProcesses(f *baseline.Finding, b benchmark, set *res
 	case b == soak && f.Verdict == baseline.Miss:
 		f.Note = r.Growth[f.Entry.Unit]
 	case f.Verdict == baseline.Pass && r.NotDurable != nil:
-		f.Verdict, f.Note = baseline.Missing, strings.TrimPrefix(r.NotDurable.Error(), "harness: ")+": name a directory on a disk"
+		f.Verdict, f.Note = baseline.Missing, v.notDurableNote()
 	case f.Verdict != baseline.Pass && clients >= saturatedClients:
 		remedy := "add --generators"
 		if v.options.isDeployed() {
@@ -322,6 +322,10 @@ func (v *validation) amendOnProcesses(f *baseline.Finding, b benchmark, set *res
 		}
 		f.Verdict, f.Note = baseline.Missing, fmt.Sprintf("the clients kept %s of their CPUs busy: %s", percent(min(clients, 1)), remedy)
 	}
+}
+
+func (v *validation) notDurableNote() string {
+	return strings.TrimPrefix(v.onProcesses.NotDurable.Error(), "harness: ") + ": name a directory on a disk"
 }
 
 // wasDisturbed reports whether other programs kept the machine busy in a sample of a case.

@@ -28,6 +28,7 @@ const (
 	MeanEfficiencyUnit    = "mean-efficiency"
 	OwnEfficiencyUnit     = "self-efficiency"
 	OwnMeanEfficiencyUnit = "self-mean-efficiency"
+	SaturationUnit        = "saturation"
 	NodeLossUnit          = "node-loss"
 	CallsUnit             = "calls/op"
 	ReferenceCallsUnit    = "reference-calls/op"
@@ -193,8 +194,14 @@ func scaleOutRows(set *results.Set, function string) []*results.Row {
 	return slices.DeleteFunc(set.Rows(), func(r *results.Row) bool { return r.Package != ProcessPackage || r.Samples[0].Base != function })
 }
 
-// amendScaleOut withdraws any verdict but a miss unless all sizes were measured.
-func (v *validation) amendScaleOut(f *baseline.Finding) {
+// leastSaturation is the share of the reference's CPU time per node below which a cluster counts as waiting. Crowded CPUs are divided evenly.
+const leastSaturation = 0.7
+
+// amendScaleOut withdraws any verdict but a miss unless all sizes were measured, at full load and on disks.
+func (v *validation) amendScaleOut(f *baseline.Finding, set *results.Set) {
+	waiting := slices.DeleteFunc(scaleOutRows(set, ProcessScaleOut), func(r *results.Row) bool {
+		return len(r.Values(SaturationUnit)) == 0 || r.Median(SaturationUnit) >= leastSaturation
+	})
 	switch err := errors.Join(v.onProcesses.Failure, v.onProcesses.ScaleOutFailure); {
 	case f.Verdict == baseline.Miss:
 	case v.names[processCases[transactions]] == "":
@@ -205,6 +212,12 @@ func (v *validation) amendScaleOut(f *baseline.Finding) {
 		f.Verdict, f.Note = baseline.Missing, "its benchmark failed"
 	case v.onProcesses.LeftOut != "":
 		f.Verdict, f.Note = baseline.Missing, v.onProcesses.LeftOut+": use a larger machine, or --only scaling with fewer --nodes"
+	case len(waiting) > 0: // a wait that grows with the cluster takes no CPU time
+		c, nodes := caseOf(waiting[0].Samples[0])
+		f.Verdict, f.Note = baseline.Missing, fmt.Sprintf("with %d nodes, %s used only %s of the reference's CPU time per node: find what they wait for by phantom load",
+			nodes, c, percent(waiting[0].Median(SaturationUnit)))
+	case v.onProcesses.NotDurable != nil:
+		f.Verdict, f.Note = baseline.Missing, v.notDurableNote()
 	}
 }
 

@@ -97,6 +97,7 @@ func TestUnfinishedScalingDoesNotPass(t *testing.T) {
 	}{
 		"a wrong sum":            {ProcessResults{ScaleOutFailure: errors.New("a wrong sum")}, cli.StatusMiss},
 		"not measured":           {ProcessResults{ScaleOutFailure: ErrNotMeasured}, cli.StatusMissing},
+		"is tmpfs: name a dir":   {ProcessResults{NotDurable: errors.New("it is tmpfs")}, cli.StatusMissing},
 		"too large: use a large": {ProcessResults{LeftOut: "too large"}, cli.StatusMissing},
 	} {
 		f := newFakeCluster()
@@ -105,6 +106,17 @@ func TestUnfinishedScalingDoesNotPass(t *testing.T) {
 		require.Equal(t, undecided, rows["scaling-linear"].Verdict)
 		require.Equal(t, x.status, o.status)
 		require.Contains(t, o.words(), says)
+	}
+}
+
+// A cluster whose commits wait for a timer would be as efficient as its reference.
+func TestWaitingClusterDoesNotPass(t *testing.T) {
+	for saturation, status := range map[string]int{"0.5": cli.StatusMissing, "0.9": cli.StatusOK} {
+		f := newFakeCluster()
+		f.scaleOut = map[string][]string{ScaleOutCase{HashedTables, Tenants, Updates}.Name(12): {scalingFigures(1, 1, 0, 0) + " " + saturation + " saturation"}}
+		o, _ := f.validate(t, "--only", "scaling")
+		require.Equal(t, status, o.status, o.stdout)
+		require.Equal(t, status != cli.StatusOK, strings.Contains(o.words(), "updates of tenants in hashed tables used only 50 %"), o.stdout)
 	}
 }
 

@@ -20,8 +20,8 @@ const undecided baseline.Verdict = "undecided"
 // verdictOrder has the verdicts of rows, the worst first.
 var verdictOrder = []baseline.Verdict{baseline.Miss, undecided, baseline.Pass, baseline.NotApplicable}
 
-// acceptMetLimit lets a finding pass whose median meets its limit: other programs, noise and elections can only make a result worse. No
-// weaker bound excuses a miss.
+// acceptMetLimit lets a finding pass whose median meets its limit: other programs and elections can only make a time or a rate worse,
+// and they reach both sides of the scaling. No weaker bound excuses a miss.
 func acceptMetLimit(f *baseline.Finding) {
 	isMet := f.Margin > 0 || (f.Margin == 0 && strings.HasSuffix(f.Entry.Limit.Op, "="))
 	switch {
