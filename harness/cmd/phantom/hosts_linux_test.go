@@ -228,7 +228,7 @@ func TestValidateOnLocalAgents(t *testing.T) {
 func TestValidateScalesOut(t *testing.T) {
 	slowtest.Mark(t)
 	dir, out := fakeHosts(t), t.TempDir()
-	screen, errs, _ := phantom(t, clitest.NoGo, "validate", "--mode", "quick", "--only", "scaling", "--nodes", "6", "--duration", "1ms", "--out", out)
+	screen, errs, _ := phantom(t, clitest.NoGo, "validate", "--mode", "quick", "--only", "scaling", "--nodes", "6", "--duration", "10ms", "--out", out)
 	require.Len(t, measuredRow.FindAllString(screen, -1), 3, screen+errs)
 	require.Len(t, regexp.MustCompile(`(?m)^(hashed|default), .* 6( +\d+ %){5} `).FindAllString(screen, -1), 15, screen)
 	require.NotContains(t, screen, "failed")
