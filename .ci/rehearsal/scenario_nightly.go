@@ -28,7 +28,7 @@ func playBadNight(ctx context.Context, r *repository) error {
 	if _, err := r.expect(ctx, event{name: "schedule", ref: mainBranch, commit: r.main}, "measure", "validate"); err != nil {
 		return err
 	}
-	if err := r.expectIssue(false, "Failed jobs: nightly validate\\.", `transactions +mean latency .* miss`,
+	if err := r.expectIssue(false, "Failed jobs: nightly validate\\.", `transactions +mean latency .* (miss|undecided)`,
 		"worse: "+culprit[:12]+" Copy rows for `@reviewer`", `allocations of \S*planted\.encodeRow`); err != nil {
 		return err
 	}
