@@ -25,6 +25,9 @@ func (s *Schema) Describe(key string) (t *Table, index, columns string) {
 	t = t.Computed()
 	index, of := t.KeyName(), t.Key
 	if x := t.IndexByID(indexOfKey(key)); x != nil {
+		if x.Inverted() || x.Exclusion() != nil { // such keys have tokens, which may decode as malformed values
+			return t, x.Name, ""
+		}
 		index, of = x.Name, x.Columns
 	} else if indexOfKey(key) != 0 {
 		return nil, "", ""
