@@ -27,7 +27,7 @@ func newLargeCluster(t *testing.T) largeCluster {
 	l := largeCluster{Local: newCluster(t, 10, withNetworkDelay(map[string]cluster.Handler{
 		"hang": func(ctx context.Context, _ *cluster.Request) ([]byte, error) { <-ctx.Done(); return nil, ctx.Err() },
 		"slow": func(context.Context, *cluster.Request) ([]byte, error) {
-			time.Sleep(300 * time.Millisecond)
+			time.Sleep(300 * time.Millisecond) // longer than a heartbeat interval, as under overload
 			return nil, nil
 		},
 	}))}
@@ -88,7 +88,7 @@ func TestPauseInMonitoringIsNoSilence(t *testing.T) {
 		const step = 10 * time.Millisecond
 		watch := func(length time.Duration) {
 			for range length / step {
-				time.Sleep(step)
+				time.Sleep(step) // virtual time: lateness can last for one tick only
 				_, isLeaderLate, _ := l.stranger.Silence(l.leader.ID())
 				_, isStrangerLate, _ := l.leader.Silence(l.stranger.ID())
 				require.False(t, isLeaderLate || isStrangerLate)

@@ -103,7 +103,7 @@ func TestStatementsShareRenewal(t *testing.T) {
 					_, err := s.Run(t.Context(), "select * from t where k = 1")
 					assert.NoError(t, err)
 				})
-				time.Sleep(time.Microsecond)
+				time.Sleep(time.Microsecond) // so that each begins while the renewal of the first is under way
 			}
 			statements.Wait()
 		}, "txn.scan")

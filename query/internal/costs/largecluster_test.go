@@ -29,7 +29,7 @@ func startLargeCluster(t *testing.T, nodes int) largeCluster {
 func fillLargeCluster(started *testCluster) largeCluster {
 	c := largeCluster{started}
 	c.createAccounts()
-	time.Sleep(2 * time.Second)
+	time.Sleep(2 * time.Second) // the budget for the spread
 	c.checkSpread("new table", "", 3)
 	c.awaitRest()
 	return c

@@ -24,7 +24,7 @@ func TestNewTablesStartEven(t *testing.T) {
 		c := largeCluster{startClusterWith(t, nodes, o)}
 		created := c.workDuring(func() {
 			c.createAccounts()
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // the budget for the spread
 		})
 		c.checkLimit("hashed table: copied replicas", created.total("snapshots"), 1.5*nodes)
 		hashed := c.checkSpread("hashed table", "", 2)

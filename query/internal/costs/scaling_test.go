@@ -174,7 +174,7 @@ func (c largeCluster) runOpenLoop(w workload) float64 {
 			delay := i*period + time.Duration(rng.Int64N(int64(period)))
 			statements := w.statements(1+rng.IntN(largeAccounts/2), largeAccounts-rng.IntN(largeAccounts/2))
 			clients.Go(func() {
-				time.Sleep(delay)
+				time.Sleep(delay) // its start in the open loop
 				c.runAt(node, statements)
 			})
 		}
