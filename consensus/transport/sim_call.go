@@ -98,7 +98,7 @@ func (s *Sim) serve(ctx context.Context, caller *account.Meter, from *Sim, svc s
 func (s *Sim) runMetered(ctx *handlerContext, h Handler, caller *account.Meter, from NodeID, req []byte) ([]byte, error) {
 	ctx.meter, _ = s.meters.Get().(*account.Meter)
 	if ctx.meter == nil {
-		ctx.meter = newHandlerMeter(context.Background(), s.id) //nolint:contextcheck // only ctx hands it out
+		ctx.meter = newHandlerMeter(s.id)
 	}
 	defer s.meters.Put(ctx.meter)
 	wait := caller.Begin()

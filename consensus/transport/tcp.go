@@ -31,7 +31,10 @@ type TCP struct {
 	cancel     context.CancelFunc
 	wg         sync.WaitGroup
 
+	// All connections share what a call needs only while it runs. Among many peers, the memory of one has left the CPU's caches by its next call.
 	handlerStacks stacks.Pool
+	idleResults   sync.Pool // of chan callResult
+	idleMeters    sync.Pool // of *account.Meter
 
 	peers   sync.Map    // NodeID -> *peerConns
 	closing atomic.Bool // same as closed, without connMu
@@ -76,6 +79,8 @@ func ListenTCP(o TCPOptions) (*TCP, error) {
 		log:      o.Logger.With("node", uint64(o.Node)),
 		conns:    make(map[net.Conn]struct{}),
 	}
+	t.idleResults.New = func() any { return make(chan callResult, 1) }
+	t.idleMeters.New = func() any { return newHandlerMeter(o.Node) }
 	if err := t.initTLS(); err != nil {
 		return nil, err
 	}

@@ -243,8 +243,6 @@ type callSession struct {
 	conn   net.Conn
 	writer *writeCombiner
 	done   chan struct{}
-	// idleResults has the channels of calls that have got their responses.
-	idleResults sync.Pool
 
 	mu              sync.Mutex
 	err             error
@@ -270,7 +268,6 @@ type pendingCall struct {
 func newCallSession(t *TCP, to NodeID, conn net.Conn) *callSession {
 	s := &callSession{t: t, to: to, conn: conn, done: make(chan struct{}), pending: make(map[uint64]pendingCall)}
 	s.writer = newWriteCombiner(conn, t, s.done)
-	s.idleResults.New = func() any { return make(chan callResult, 1) }
 	return s
 }
 
@@ -284,7 +281,7 @@ func (s *callSession) alive() bool {
 // call sends a request and waits for its response. Errors before the request is sent wrap
 // ErrUnreachable or ErrBusy. If ctx ends first, it tells the peer to cancel the call.
 func (s *callSession) call(ctx context.Context, svc string, req []byte, isMetered bool) callResult {
-	done := s.idleResults.Get().(chan callResult) //nolint:forcetypeassert // the pool has no others
+	done := s.t.idleResults.Get().(chan callResult) //nolint:forcetypeassert // the pool has no others
 	bytes := len(req) + callEnvelope
 	s.mu.Lock()
 	if s.err != nil {
@@ -324,7 +321,7 @@ func (s *callSession) call(ctx context.Context, svc string, req []byte, isMetere
 	}
 	select {
 	case a := <-done:
-		s.idleResults.Put(done)
+		s.t.idleResults.Put(done)
 		return a
 	case <-ctx.Done():
 		s.cancel(id)

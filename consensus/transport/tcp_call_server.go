@@ -19,7 +19,6 @@ type callServer struct {
 	from     NodeID
 	writer   *writeCombiner
 	handlers sync.WaitGroup
-	meters   sync.Pool // of *account.Meter, in the connection's context
 
 	mu      sync.Mutex
 	running map[uint64]context.CancelFunc
@@ -52,19 +51,26 @@ func parseRequest(body []byte) (request, error) {
 func (t *TCP) serveCalls(c net.Conn, from NodeID) error {
 	connDone := make(chan struct{})
 	s := &callServer{t: t, from: from, writer: newWriteCombiner(c, t, connDone), running: make(map[uint64]context.CancelFunc)}
-	connCtx, cancel := context.WithCancel(t.ctx)
-	s.meters.New = func() any { return newHandlerMeter(connCtx, t.id) }
 	s.handlers.Go(s.writer.run)
-	err := s.serve(connCtx, c)
+	err := s.serve(c)
 	c.Close()
-	cancel()
+	s.cancelHandlers()
 	close(connDone)
 	s.handlers.Wait()
 	return err
 }
 
+// cancelHandlers cancels all running handlers. Their contexts have no parent that could: registering with one would cost each call.
+func (s *callServer) cancelHandlers() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, cancel := range s.running {
+		cancel()
+	}
+}
+
 // serve handles the requests and cancellations of one connection until it fails.
-func (s *callServer) serve(connCtx context.Context, c net.Conn) error {
+func (s *callServer) serve(c net.Conn) error {
 	frames := newFrameReader(c, s.t.opts.MaxFrameBytes)
 	for {
 		f, err := frames.readFrame()
@@ -83,7 +89,7 @@ func (s *callServer) serve(connCtx context.Context, c net.Conn) error {
 			}
 			s.t.in[Calls].count(1, f.bytes)
 			s.t.observeStamp(f.stamp)
-			if err := s.startHandler(connCtx, r); err != nil {
+			if err := s.startHandler(r); err != nil {
 				return err
 			}
 		case frameCancel:
@@ -102,16 +108,16 @@ func (s *callServer) serve(connCtx context.Context, c net.Conn) error {
 
 // startHandler runs the handler of a request in a goroutine, which sends the response. If the service is unknown or the
 // connection is at its limits, it responds with that status instead. It returns an error only if the request's id is in use.
-func (s *callServer) startHandler(connCtx context.Context, r request) error {
+func (s *callServer) startHandler(r request) error {
 	h := s.t.handler(string(r.svc))
 	if h == nil {
 		s.sendResponse(r.id, statusNoService, nil)
 		return nil
 	}
 	var meter *account.Meter
-	parent := connCtx
+	parent := context.Background()
 	if r.isMetered {
-		meter = s.meters.Get().(*account.Meter) //nolint:forcetypeassert // the pool has no others
+		meter = s.t.idleMeters.Get().(*account.Meter) //nolint:forcetypeassert // the pool has no others
 		parent = meter.Context()
 	}
 	ctx, cancel := withOptionalTimeout(parent, r.timeout)
@@ -157,8 +163,8 @@ func (s *callServer) startHandler(connCtx context.Context, r request) error {
 }
 
 // newHandlerMeter returns a meter for the handlers of metered requests. Their callers know that all nodes understand these.
-func newHandlerMeter(ctx context.Context, node NodeID) *account.Meter {
-	m := account.NewMeter(ctx, uint64(node))
+func newHandlerMeter(node NodeID) *account.Meter {
+	m := account.NewMeter(context.Background(), uint64(node))
 	m.FollowCalls()
 	return m
 }
@@ -167,7 +173,7 @@ func newHandlerMeter(ctx context.Context, node NodeID) *account.Meter {
 func (s *callServer) replyWithAccount(id uint64, data []byte, meter *account.Meter, began account.Instant, arrival Arrival) {
 	handled, backlog := account.Now()-began, arrival.Backlog(began)
 	parts := meter.Stop(handled, make(account.Parts, 0, 8))
-	s.meters.Put(meter)
+	s.t.idleMeters.Put(meter)
 	head := append(binary.AppendUvarint(make([]byte, 0, 96), id), statusMetered)
 	for _, d := range [...]time.Duration{backlog.Slack, backlog.Least, handled} {
 		head = binary.AppendUvarint(head, uint64(d.Microseconds()))
@@ -198,7 +204,7 @@ func (s *callServer) sendResponse(id uint64, status byte, data []byte) {
 func (s *callServer) writeResponse(head, data []byte) {
 	if s.writer.writeFrame(frame{class: Calls, kind: frameResponse, stamp: s.t.stamp()}, head, data, true) != nil {
 		s.t.out[Calls].dropped.Add(1)
-		s.writer.conn.Close()
+		s.writer.to.conn.Close()
 	}
 }
 

@@ -55,7 +55,7 @@ type TCPOptions struct {
 	// fail without a new attempt. It ends early if the other node connects to this one. Default: 20
 	// ms, 1 s.
 	DialBackoff, MaxDialBackoff time.Duration
-	// WriteTimeout bounds the time in which a peer must accept the next MiB of a write and, on
+	// WriteTimeout, and up to an eighth more, bounds the time in which a peer must accept the next MiB of a write and, on
 	// Linux and macOS, acknowledge written data. After that the connection is closed. It does not
 	// apply to streams. Default: 10 s.
 	WriteTimeout time.Duration

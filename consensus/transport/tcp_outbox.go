@@ -54,7 +54,7 @@ type outbox struct {
 	rng         *rand.Rand
 	spare       []queuedMessage
 	buf         []byte
-	conn        net.Conn
+	writer      timedWriter
 	lost        <-chan struct{} // closed when conn ends
 	connectedAt time.Time       // when conn was made
 	hadConn     bool            // there was an earlier connection
@@ -188,7 +188,7 @@ func (o *outbox) ensureConn() bool {
 		o.closeConn()
 	default:
 	}
-	if o.conn != nil {
+	if o.writer.conn != nil {
 		return true
 	}
 	select {
@@ -238,7 +238,8 @@ func (o *outbox) setConn(conn net.Conn) {
 	if o.hadConn {
 		o.t.reconnects.Add(1)
 	}
-	o.conn, o.hadConn, o.reported, o.connectedAt = conn, true, false, time.Now()
+	o.writer = timedWriter{conn: conn, timeout: o.t.opts.WriteTimeout}
+	o.hadConn, o.reported, o.connectedAt = true, false, time.Now()
 	lost := make(chan struct{})
 	o.lost = lost
 	// The peer never writes on this connection, so a read ends when the connection does.
@@ -258,12 +259,12 @@ func (o *outbox) setConn(conn net.Conn) {
 // closeConn closes the connection, if any, and reports the node as unreachable. If the connection
 // lasted less than MaxDialBackoff it then backs off; otherwise it resets the backoff.
 func (o *outbox) closeConn() {
-	if o.conn == nil {
+	if o.writer.conn == nil {
 		return
 	}
-	o.t.dropConn(o.conn)
+	o.t.dropConn(o.writer.conn)
 	<-o.lost
-	o.conn, o.lost = nil, nil
+	o.writer.conn, o.lost = nil, nil
 	o.reportUnreachable("transport: connection lost", io.EOF)
 	if time.Since(o.connectedAt) >= o.t.opts.MaxDialBackoff {
 		o.backoff = 0
@@ -286,7 +287,7 @@ func (o *outbox) writeItems(items []queuedMessage) error {
 			sent[c].bytes += len(o.buf) - before
 			done += n
 		}
-		if err := o.writeBuffer(); err != nil {
+		if err := o.writer.write(o.buf); err != nil {
 			for i := range items {
 				o.t.out[items[i].class].dropped.Add(1)
 			}
@@ -336,23 +337,4 @@ func (o *outbox) appendFrame(dst []byte, items []queuedMessage, sum messageSize)
 	}
 	endFrame(dst, at)
 	return dst
-}
-
-// writeBuffer writes o.buf to the connection. TCPOptions.WriteTimeout applies to each writeTarget bytes.
-func (o *outbox) writeBuffer() error { return writeWithin(o.t.opts.WriteTimeout, o.conn, o.buf) }
-
-// writeWithin writes b. The timeout applies to each writeTarget bytes, so that large data may take
-// longer as long as it progresses.
-func writeWithin(timeout time.Duration, c net.Conn, b []byte) error {
-	for len(b) > 0 {
-		if err := c.SetWriteDeadline(time.Now().Add(timeout)); err != nil {
-			return err
-		}
-		n, err := c.Write(b[:min(len(b), writeTarget)])
-		if err != nil {
-			return err
-		}
-		b = b[n:]
-	}
-	return nil
 }

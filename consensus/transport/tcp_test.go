@@ -258,27 +258,3 @@ func TestTCPOutdatedAttemptStartsNoBackoff(t *testing.T) {
 	_, err = a.Call(t.Context(), 2, "x", nil)
 	require.ErrorIs(t, err, ErrNoService, "the node responds")
 }
-
-// A slowConn records how many bytes are written under each deadline.
-type slowConn struct {
-	net.Conn
-	under []int
-}
-
-func (c *slowConn) SetWriteDeadline(time.Time) error {
-	c.under = append(c.under, 0)
-	return nil
-}
-
-func (c *slowConn) Write(b []byte) (int, error) {
-	c.under[len(c.under)-1] += len(b)
-	return len(b), nil
-}
-
-// Each chunk of a long frame has its own deadline. With one deadline for all of it, the longest
-// frame would never get through a slow network.
-func TestWriteDeadlinePerChunk(t *testing.T) {
-	var c slowConn
-	require.NoError(t, writeWithin(time.Second, &c, make([]byte, 3*writeTarget+5)))
-	require.Equal(t, []int{writeTarget, writeTarget, writeTarget, 5}, c.under)
-}

@@ -78,7 +78,7 @@ func TestTCPUserTimeout(t *testing.T) {
 	// Fill the peer's receive buffer and the local send buffer.
 	a.Send(9, Control, numberedMessages(1))
 	eventually(t, "connected", func() bool { return a.Stats().Out[Control].Messages == 1 })
-	fill(t, a.peer(9).outboxes[0].conn)
+	fill(t, a.peer(9).outboxes[0].writer.conn)
 	eventually(t, "the connection for messages is closed", func() bool { return lost.unreached() > 0 })
 
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)

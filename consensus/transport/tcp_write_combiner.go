@@ -4,19 +4,17 @@ import (
 	"fmt"
 	"net"
 	"sync"
-	"time"
 )
 
 // A writeCombiner lets many goroutines write frames to one connection. If no write is running, a
 // caller may write its frame itself, which saves a wake-up. Frames added meanwhile are written
 // together by the combiner's goroutine, so that no caller works for others for long.
 type writeCombiner struct {
-	conn    net.Conn
-	timeout time.Duration
-	limit   int64 // limit of the buffered data, in bytes
-	out     *counters
-	wake    chan struct{}
-	done    <-chan struct{}
+	to    timedWriter
+	limit int64 // limit of the buffered data, in bytes
+	out   *counters
+	wake  chan struct{}
+	done  <-chan struct{}
 
 	mu      sync.Mutex
 	buf     []byte
@@ -27,7 +25,7 @@ type writeCombiner struct {
 
 func newWriteCombiner(c net.Conn, t *TCP, done <-chan struct{}) *writeCombiner {
 	return &writeCombiner{
-		conn: c, timeout: t.opts.WriteTimeout, limit: t.opts.OutboxBytes, out: &t.out[Calls],
+		to: timedWriter{conn: c, timeout: t.opts.WriteTimeout}, limit: t.opts.OutboxBytes, out: &t.out[Calls],
 		wake: make(chan struct{}, 1), done: done,
 	}
 }
@@ -77,16 +75,19 @@ func (w *writeCombiner) write() bool {
 	buf := w.buf
 	w.buf, w.spare = w.spare[:0], nil
 	w.mu.Unlock()
-	err := writeWithin(w.timeout, w.conn, buf)
+	err := w.to.write(buf)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if cap(buf) <= writeTarget {
 		w.spare = buf[:0]
+		if len(w.buf) == 0 { // a connection with one frame at a time keeps to the buffer that the CPU has cached
+			w.buf, w.spare = w.spare, w.buf
+		}
 	}
 	if err != nil && w.err == nil {
 		w.err = fmt.Errorf("%w: %w", ErrBroken, err)
 		w.buf = nil
-		w.conn.Close() // ends the reader, which fails all pending calls
+		w.to.conn.Close() // ends the reader, which fails all pending calls
 	}
 	w.writing = w.err == nil && len(w.buf) > 0
 	return w.writing
