@@ -158,7 +158,7 @@ func (t *loadTable) shardLoads(s *meta.State) (list []loadsplit.Shard) {
 		leader, _, load := t.loadOf(sh.ID, on)
 		_, moving := s.Move(sh.ID)
 		list = append(list, loadsplit.Shard{
-			ID: sh.ID, Span: sh.Span, Leader: consensus.NodeID(leader), Rate: load.Ops, Bytes: int64(load.Bytes), Moving: moving,
+			ID: sh.ID, Span: sh.Span, Leader: consensus.NodeID(leader), Rate: load.Ops, CPU: load.LeaderCPU, Bytes: int64(load.Bytes), Moving: moving,
 		})
 	}
 	return list

@@ -95,13 +95,17 @@ func (s *loadSplitter) runOnce(state *meta.State) (err error) {
 	return s.mergeSmall(state, o)
 }
 
-// observe returns the shards with their loads. It asks the nodes for samples only if the cluster is busy, so an idle
-// cluster sends no message.
+// observe returns the shards with their loads. It asks the nodes for samples only if these could change a decision, so an
+// idle or even cluster sends no message.
 func (s *loadSplitter) observe(state *meta.State) (*loadsplit.Observation, error) {
 	o := &loadsplit.Observation{Now: time.Now(), Shards: s.n.monitor.loads.shardLoads(state)}
 	nodes := slices.DeleteFunc(state.Nodes(), func(n *meta.Node) bool { return n.Condition != meta.Live || n.Draining })
+	capacities := make([]float64, len(nodes))
+	for i, node := range nodes {
+		capacities[i] = capacityOf(node)
+	}
 	earlier := s.round
-	if s.round = (sampleRound{}); len(nodes) < 2 || !s.options.IsBusy(o.Shards) {
+	if s.round = (sampleRound{}); !s.options.NeedsSamples(s.journal, o.Shards, capacities) {
 		return o, nil
 	}
 	ctx, cancel := context.WithTimeout(s.n.ctx, shardRequestTimeout)

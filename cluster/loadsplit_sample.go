@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -111,15 +112,15 @@ func (r sampleRound) since(earlier sampleRound, nodes []*meta.Node) ([]loadsplit
 		}
 		rate := func(from, to uint64) float64 { return max(0, float64(to)-float64(from)) / seconds }
 		list[i] = loadsplit.Node{
-			Capacity: 1, Served: rate(from.Served, to.Served), Applied: rate(from.Applied, to.Applied), Transactions: transactions,
+			Capacity: capacityOf(node), Served: rate(from.Served, to.Served), Applied: rate(from.Applied, to.Applied), Transactions: transactions,
 			Completed: max(0, rate(from.Begun, to.Begun)-rate(from.Aborted, to.Aborted)),
-		}
-		if node.Weight != 0 {
-			list[i].Capacity = float64(node.Weight) / 100
 		}
 	}
 	return list, nil
 }
+
+// capacityOf returns the capacity of a node, relative to one without a weight.
+func capacityOf(node *meta.Node) float64 { return float64(cmp.Or(node.Weight, 100)) / 100 }
 
 // floorSampledKeys replaces each sampled key by the greatest one up to it at which a shard may start.
 func floorSampledKeys(ctx context.Context, rules SplitRules, nodes []loadsplit.Node) error {

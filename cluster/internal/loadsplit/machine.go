@@ -15,15 +15,6 @@ type Options struct {
 	MergeBytes int64
 }
 
-// IsBusy reports whether a cluster whose shards have these loads is worth sampling.
-func (o Options) IsBusy(shards []Shard) bool {
-	sum := 0.0
-	for i := range shards {
-		sum += shards[i].Rate
-	}
-	return sum >= o.Rate/2 // the averages lag behind a load that has just begun
-}
-
 // decisionWindows is for how many consecutive windows a load must last before it changes any shard.
 const decisionWindows = 3
 

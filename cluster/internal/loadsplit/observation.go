@@ -24,6 +24,7 @@ type Shard struct {
 	Span   meta.Span
 	Leader consensus.NodeID
 	Rate   float64 // requests per second
+	CPU    float64 // of its leader, in processors
 	Bytes  int64
 	Moving bool
 }

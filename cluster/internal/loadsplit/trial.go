@@ -40,7 +40,7 @@ func (m *Machine) judgeTrial(j *Journal, o *Observation) {
 		p.good, p.bad = 0, 0
 		return
 	}
-	if len(o.Nodes) == 0 && m.o.IsBusy(o.Shards) { // a node has not answered
+	if len(o.Nodes) == 0 && m.o.isBusy(o.Shards) { // a node has not answered
 		return
 	}
 	after := measure(o.Nodes)

@@ -161,7 +161,11 @@ func (w *world) run(windows int) {
 		j, err := ParseJournal(w.stored)
 		require.NoError(w.t, err)
 		known := j.LastDecision()
-		w.machine.Step(j, w.observe())
+		o := w.observe()
+		if !testOptions.NeedsSamples(j, o.Shards, slices.Repeat([]float64{1}, w.nodes)) {
+			o.Nodes = nil
+		}
+		w.machine.Step(j, o)
 		w.stored = j.Encode()
 		w.log = append(w.log, slices.DeleteFunc(j.Decisions, func(d Decision) bool { return d.Number <= known })...)
 		if j.Trial != nil {
