@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/parallel"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
@@ -117,7 +118,7 @@ func StartAll(ctx context.Context, specs Specs) (Hosts, error) {
 		startRemote = p.startSession
 	}
 	all := make(Hosts, len(specs))
-	err := concurrently(len(all), func(i int) (err error) {
+	err := parallel.Do(len(all), func(i int) (err error) {
 		if specs[i].IsLocal() {
 			all[i], err = startLocal(ctx, specs[i])
 		} else {
@@ -126,24 +127,13 @@ func StartAll(ctx context.Context, specs Specs) (Hosts, error) {
 		return err
 	})
 	if err == nil { // only now: the copy to another host would lengthen the round trips
-		err = concurrently(len(all), func(i int) error { return all[i].measure(ctx) })
+		err = parallel.Do(len(all), func(i int) error { return all[i].measure(ctx) })
 	}
 	if err != nil {
 		all.Close()
 		return nil, cmp.Or(context.Cause(ctx), err)
 	}
 	return all, nil
-}
-
-// concurrently calls do for 0 to n-1, and returns all errors.
-func concurrently(n int, do func(i int) error) error {
-	errs := make([]error, n)
-	var work sync.WaitGroup
-	for i := range n {
-		work.Go(func() { errs[i] = do(i) })
-	}
-	work.Wait()
-	return errors.Join(errs...)
 }
 
 // Lost returns an error for the first host that does not answer.

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/nodemetrics"
+	"github.com/phantomdb/phantomdb/harness/internal/base/parallel"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/faults"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/monitor"
@@ -28,7 +28,7 @@ func (s *session) startFleet(ctx context.Context, sizes []int) (fleet, error) {
 	for i, nodes := range sizes {
 		firsts = append(firsts, firsts[i]+nodes)
 	}
-	err := inParallel(len(sizes), func(i int) (err error) {
+	err := parallel.Do(len(sizes), func(i int) (err error) {
 		f[i], err = s.startCrowded(ctx, firsts[i], sizes[i])
 		return err
 	})
@@ -57,20 +57,9 @@ func (s *session) startCrowded(ctx context.Context, first, nodes int) (*bed, err
 	return &bed{session: s, Cluster: cluster}, nil
 }
 
-// inParallel calls do for the numbers up to n at the same time.
-func inParallel(n int, do func(i int) error) error {
-	errs := make([]error, n)
-	var work sync.WaitGroup
-	for i := range n {
-		work.Go(func() { errs[i] = do(i) })
-	}
-	work.Wait()
-	return errors.Join(errs...)
-}
-
 // each calls do for all clusters at the same time.
 func (f fleet) each(do func(i int, b *bed) error) error {
-	return inParallel(len(f), func(i int) error { return do(i, f[i]) })
+	return parallel.Do(len(f), func(i int) error { return do(i, f[i]) })
 }
 
 func (f fleet) close() {
@@ -89,7 +78,7 @@ func readNodes[T any](ctx context.Context, f fleet, read func(context.Context, *
 		nodes = append(nodes, b.Nodes...)
 	}
 	all := make([]T, len(nodes))
-	return all, inParallel(len(nodes), func(i int) (err error) {
+	return all, parallel.Do(len(nodes), func(i int) (err error) {
 		if all[i], err = read(ctx, nodes[i]); err != nil {
 			return fmt.Errorf("the node at %s: %w; its last log lines:\n%s", nodes[i].Advertised, err, nodes[i].LastLogLines())
 		}

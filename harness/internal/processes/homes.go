@@ -15,6 +15,23 @@ import (
 // leaderInPlan matches the line of EXPLAIN that names the leader of a shard.
 var leaderInPlan = regexp.MustCompile(`on node (\d+) \(leader`)
 
+// findHomes returns the homes in each cluster, for each kind of table.
+func (f fleet) findHomes(ctx context.Context) (map[validate.Tables][]homes, error) {
+	placed := map[validate.Tables][]homes{}
+	for _, kind := range validate.AllTables {
+		found := make([]homes, len(f))
+		err := f.each(func(i int, b *bed) (err error) {
+			found[i], err = b.findHomes(ctx, kind)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		placed[kind] = found
+	}
+	return placed, nil
+}
+
 // findHomes asks the cluster which node leads each tenant of a table, as an application would that routes its connections.
 func (b *bed) findHomes(ctx context.Context, kind validate.Tables) (homes, error) {
 	var nodes dbserver.Nodes

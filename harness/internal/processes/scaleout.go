@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/parallel"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/result"
@@ -79,7 +80,7 @@ func (c *comparison) measureCases(ctx context.Context, all fleet) error {
 		}
 	}
 	c.Progress(fmt.Sprintf("%d nodes: waiting for the shards to spread", nodes))
-	if err := all.awaitPlacement(ctx, c.ScaleOut.Patience); err != nil {
+	if err := all.awaitPlacement(ctx, time.Duration(float64(c.ScaleOut.Patience)*c.crowding)); err != nil {
 		return err
 	}
 	for _, mix := range validate.AllMixes {
@@ -113,13 +114,10 @@ func (f fleet) sample(ctx context.Context, clients fleetClients, length time.Dur
 type fleetClients []*sqlCase
 
 // connect connects the clients of a case. The result must be closed, even after an error.
-func (f fleet) connect(ctx context.Context, x validate.ScaleOutCase) (fleetClients, error) {
+func (f fleet) connect(ctx context.Context, x validate.ScaleOutCase, placed []homes) (fleetClients, error) {
 	clients := make(fleetClients, len(f))
-	return clients, f.each(func(i int, b *bed) error {
-		homes, err := b.findHomes(ctx, x.Tables)
-		if err == nil {
-			clients[i], err = b.connectToBank(ctx, bank{x.Tables, homes, x.Load, len(f[0].Nodes)}, x.Mix, uint64(i))
-		}
+	return clients, f.each(func(i int, b *bed) (err error) {
+		clients[i], err = b.connectToBank(ctx, bank{x.Tables, placed[i], x.Load, len(f[0].Nodes)}, x.Mix, uint64(i))
 		return err
 	})
 }
@@ -127,7 +125,7 @@ func (f fleet) connect(ctx context.Context, x validate.ScaleOutCase) (fleetClien
 // run runs the closed loops of all clusters at the same time, and returns the result of each.
 func (all fleetClients) run(ctx context.Context, length time.Duration) ([]*loadtest.Result, error) {
 	results := make([]*loadtest.Result, len(all))
-	return results, inParallel(len(all), func(i int) (err error) {
+	return results, parallel.Do(len(all), func(i int) (err error) {
 		results[i], err = all[i].measureFor(ctx, length)
 		if err == nil && results[i].Done() == 0 {
 			err = result.NoSuccessError(results[i].Errors)

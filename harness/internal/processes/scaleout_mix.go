@@ -30,11 +30,15 @@ type caseRun struct {
 // seconds cannot reach most samples of one.
 func (c *comparison) measureMix(ctx context.Context, all fleet, cases []validate.ScaleOutCase) (err error) {
 	nodes := len(all[0].Nodes)
+	placed, err := all.findHomes(ctx)
+	if err != nil {
+		return err
+	}
 	var runs []*caseRun
 	for _, x := range cases {
 		r := &caseRun{ScaleOutCase: x, name: x.Name(nodes), length: time.Duration(float64(c.ScaleOut.LengthOf(x)) * c.crowding)}
 		c.Progress(r.name + ", warming up")
-		r.clients, err = all.connect(ctx, x)
+		r.clients, err = all.connect(ctx, x, placed[x.Tables])
 		defer r.clients.close()
 		if err == nil {
 			_, err = r.clients.run(ctx, r.length/2) // each client prepares its statements, and each node connects to the others

@@ -124,13 +124,13 @@ type ScaleOutPlan struct {
 	Length time.Duration
 	// Spare is the time at each size for further samples of the cases near a limit, before Crowding.
 	Spare time.Duration
-	// Patience is how long the shards of new tables may take to spread.
+	// Patience is how long the shards of new tables may take to spread, before Crowding.
 	Patience time.Duration
 }
 
 var scaleOutPlans = map[benchmode.Mode]ScaleOutPlan{
 	benchmode.Quick:    {Sizes: []int{12}, Length: 400 * time.Millisecond, Spare: 30 * time.Second, Patience: 12 * time.Second},
-	benchmode.Standard: {Sizes: []int{leastScaleOut, 12, 25, LargestCluster}, Length: 400 * time.Millisecond, Spare: 25 * time.Second, Patience: time.Minute},
+	benchmode.Standard: {Sizes: []int{leastScaleOut, 12, 25, LargestCluster}, Length: 400 * time.Millisecond, Spare: 25 * time.Second, Patience: 20 * time.Second},
 }
 
 // leastScaleOut is the least size whose reference can be compared with itself.
