@@ -14,6 +14,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -156,5 +157,84 @@ func TestRelayedLeasesSeeChanges(t *testing.T) {
 				play(t, s, []step{{"select rolconnlimit from pg_roles where rolname = 'reader'", []string{fmt.Sprint(round)}}})
 			}
 		}
+	})
+}
+
+func (w *leasingCluster) metaLeader() consensus.NodeID {
+	return w.Node(1).Host().Leader(consensus.GroupID(meta.MetaShard)).Node
+}
+
+// leadApartFromMetaGroup makes a node that does not lead the meta group lead the first shard from a key on, and returns that node.
+func (w *leasingCluster) leadApartFromMetaGroup(t *testing.T, key string) *cluster.Node {
+	t.Helper()
+	view, _ := w.Node(1).View()
+	shard := view.In(meta.Span{Start: key})[0]
+	node := 1 + slices.IndexFunc(w.Nodes(), func(n *cluster.Node) bool {
+		_, hasReplica := shard.On(n.ID())
+		return hasReplica && n.ID() != w.metaLeader()
+	})
+	w.moveLeader(t, node, shard.Span.Start)
+	return w.Node(node)
+}
+
+// A removed node gets no announcements, but it runs until it hears of its removal. Its lease must not outlast a schema change.
+func TestRemovedNodeCannotWriteWithOldSchema(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootLeasing(t, 9, meta.Format)
+		first, leaving, stale := w.Node(1), w.Node(9), w.sessions[8]
+		require.NoError(t, first.Decommission(t.Context(), leaving.ID()))
+		time.Sleep(10 * time.Second) // of virtual time, until its replicas have moved and the leases are long
+
+		// It still hears from the table's leaseholder, but not from the leader of the meta group, which would tell it.
+		leaseholder := w.leadApartFromMetaGroup(t, catalog.Prefix)
+		run(t, stale, "insert into t values (2, 2)")
+		for _, n := range w.Nodes() {
+			if n != leaving && n != leaseholder {
+				w.Network().Cut(n.ID(), leaving.ID())
+			}
+		}
+		require.NoError(t, first.Remove(t.Context(), leaving.ID()))
+		_, err := first.Await(t.Context(), func(s *meta.State) bool { return s.Removed(leaving.ID()) })
+		require.NoError(t, err)
+		run(t, w.sessions[0], "alter table t add check (v0 > 0)")
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		for _, sql := range []string{"begin", "insert into t values (3, -3)", "commit"} { // a single request would be forwarded
+			if _, err = stale.Run(ctx, sql); err != nil {
+				break
+			}
+		}
+		play(t, w.sessions[0], []step{{"select v0 from t order by k", []string{"1", "2"}}})
+		require.Error(t, err)
+
+		w.Network().Heal()
+		time.Sleep(40 * time.Second) // of virtual time, until a change need not wait for the removed node
+		began := time.Now()
+		run(t, w.sessions[0], "alter table t rename v0 to v1")
+		require.Less(t, time.Since(began), time.Second)
+	})
+}
+
+// A node that cannot confirm its view for long may have been removed, and then no schema change waits for its lease.
+func TestNoLeaseWithOldView(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootLeasing(t, 4, meta.Format)
+		n, s := w.Node(4), w.sessions[3]
+		require.NoError(t, n.Decommission(t.Context(), n.ID()))
+		time.Sleep(5 * time.Second) // of virtual time, until its replicas have moved
+		w.leadApartFromMetaGroup(t, catalog.Home)
+		isLeasedAfter := func(pause time.Duration) bool {
+			time.Sleep(pause)
+			run(t, s, "explain select * from t") // renews the lease
+			began := time.Now()
+			run(t, s, "explain select * from t")
+			return time.Since(began) == 0 // a message takes virtual time
+		}
+		w.Network().Cut(w.metaLeader(), n.ID())
+		require.True(t, isLeasedAfter(25*time.Second))
+		require.False(t, isLeasedAfter(10*time.Second))
+		w.Network().Heal()
+		require.True(t, isLeasedAfter(5*time.Second))
 	})
 }

@@ -17,14 +17,14 @@ import (
 // third returns the node that is neither the leaseholder nor the origin.
 func (w *forwardingCluster) third() int { return w.origin%3 + 1 }
 
-// lead makes a node lead the shard of a key.
-func (w *forwardingCluster) lead(node int, key string) {
+// moveLeader makes a node lead the shard of a key.
+func (w *testCluster) moveLeader(t *testing.T, node int, key string) {
 	to := w.Node(node)
 	g := consensus.GroupID(to.Parts(meta.Span{Start: key})[0].Shard)
-	require.Eventually(w.t, func() bool {
+	require.Eventually(t, func() bool {
 		status, err := to.Host().Status(g)
 		for _, n := range w.Nodes() {
-			_ = n.Host().Transfer(w.t.Context(), g, status.Replica) // only the leader can
+			_ = n.Host().Transfer(t.Context(), g, status.Replica) // only the leader can
 		}
 		return err == nil && to.Host().Leader(g).Node == to.ID()
 	}, time.Minute, 10*time.Millisecond)
@@ -37,8 +37,8 @@ func bootWithCatalogApart(t *testing.T) *forwardingCluster {
 	_, err := w.Node(w.leader).Split(w.t.Context(), catalog.Prefix)
 	require.NoError(w.t, err)
 	time.Sleep(time.Second) // until all nodes know
-	w.lead(w.third(), catalog.Home)
-	w.lead(w.leader, catalog.Prefix)
+	w.moveLeader(t, w.third(), catalog.Home)
+	w.moveLeader(t, w.leader, catalog.Prefix)
 	run(w.t, w.far, "select from counters")
 	return w
 }
@@ -109,13 +109,13 @@ func TestLocksOfForwardedWorkEndWithItsTicket(t *testing.T) {
 	for name, fault := range map[string]func(w *forwardingCluster){
 		"killed":      func(w *forwardingCluster) { w.Crash(w.leader) },
 		"cut off":     func(w *forwardingCluster) { isolate(w, w.leader) },
-		"lease moves": func(w *forwardingCluster) { w.lead(w.third(), catalog.Prefix+"\x7f") },
+		"lease moves": func(w *forwardingCluster) { w.moveLeader(w.t, w.third(), catalog.Prefix+"\x7f") },
 		"lease moves, killed": func(w *forwardingCluster) {
-			w.lead(w.third(), catalog.Prefix+"\x7f")
+			w.moveLeader(w.t, w.third(), catalog.Prefix+"\x7f")
 			w.Crash(w.leader)
 		},
 		"killed with the catalog": func(w *forwardingCluster) {
-			w.lead(w.leader, catalog.Home)
+			w.moveLeader(w.t, w.leader, catalog.Home)
 			w.Crash(w.leader)
 		},
 		"drained": func(w *forwardingCluster) {

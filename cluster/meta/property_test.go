@@ -143,6 +143,7 @@ func requireMonotonic(t *testing.T, before, after *meta.State) {
 			}
 		}
 	}
+	removed := before.RemovedCount()
 	for _, n := range before.Nodes() {
 		if now, ok := after.Node(n.ID); ok {
 			require.GreaterOrEqual(t, now.Epoch, n.Epoch)
@@ -152,7 +153,13 @@ func requireMonotonic(t *testing.T, before, after *meta.State) {
 			}
 		} else {
 			require.True(t, after.Removed(n.ID))
+			removed++
 		}
+	}
+	if before.Format > 1 {
+		require.Equal(t, removed, after.RemovedCount())
+	} else { // a join can skip ids, which then count as removed
+		require.LessOrEqual(t, removed, after.RemovedCount())
 	}
 	for _, sh := range before.Shards() {
 		now, ok := after.Shard(sh.ID)

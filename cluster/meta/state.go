@@ -63,6 +63,16 @@ func (s *State) Removed(id consensus.NodeID) bool {
 	return !exists && !unused && id != 0 && uint64(id) <= s.lastIDs.node
 }
 
+// RemovedCount returns the number of ids for which Removed is true. It never falls.
+func (s *State) RemovedCount() uint64 {
+	used := s.lastIDs.node
+	treesOf(s).unusedIDs.Scan(func(first, last uint64) bool {
+		used -= last - first + 1
+		return true
+	})
+	return used - uint64(s.NodeCount())
+}
+
 // Shard returns the shard with an id.
 func (s *State) Shard(id ShardID) (*Shard, bool) { return treesOf(s).shards.Get(id) }
 

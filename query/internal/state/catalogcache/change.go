@@ -294,7 +294,7 @@ func ReopenCatalog(ctx context.Context, tx *txn.Tx, c *catalog.LeaseBarrier) err
 // does not answer, it waits until the lease expires. It fails if a node refuses.
 func (c *Cluster) endLeases(ctx context.Context, subject string) error {
 	var due hlc.Timestamp
-	for {
+	for began := time.Now(); ; {
 		tx, err := c.runner.Client.Begin(ctx, txn.TxOptions{ReadOnly: true})
 		if err != nil {
 			return err
@@ -302,7 +302,7 @@ func (c *Cluster) endLeases(ctx context.Context, subject string) error {
 		at := tx.At()
 		tx.Rollback(ctx)
 		if due == 0 {
-			if due, err = c.revokeLeases(ctx, subject, at); err != nil {
+			if due, err = c.revokeLeases(ctx, subject, at, began); err != nil {
 				return err
 			}
 			continue
@@ -323,20 +323,21 @@ func (c *Cluster) endLeases(ctx context.Context, subject string) error {
 }
 
 // revokeLeases asks all nodes to give up their leases of a subject, whose lease barrier is below at. It returns the timestamp up to which
-// statements may still use one.
-func (c *Cluster) revokeLeases(ctx context.Context, subject string, at hlc.Timestamp) (hlc.Timestamp, error) {
+// statements may still use one. began is a moment before at was chosen.
+func (c *Cluster) revokeLeases(ctx context.Context, subject string, at hlc.Timestamp, began time.Time) (hlc.Timestamp, error) {
 	short, cancel := context.WithTimeout(ctx, c.leaseLength())
 	defer cancel()
-	switch until, err := c.runner.Client.AnnounceSubject(short, subject, at); {
+	until, err := c.runner.Client.AnnounceSubject(short, subject, at)
+	switch {
 	case until == InUse:
 		return 0, ErrInUse
-	case err == nil:
+	case err == nil && !c.removedNodeMayHoldLease(began): // only now, so that the view has each removal that the announcement knew of
 		return max(at, until), nil
 	case ctx.Err() != nil:
 		return 0, ctx.Err()
 	}
 	length, err := c.longestLease(ctx)
-	return at.Add(length), runner.ErrOfPreparation(ctx, err)
+	return max(at.Add(length), until), runner.ErrOfPreparation(ctx, err)
 }
 
 // keptChanges is how many versions of the schema the log of changes has at least.

@@ -98,8 +98,11 @@ func giveUpLease[T comparable](s *leases[T], at hlc.Timestamp) (until hlc.Timest
 }
 
 // beginLease begins a lease on content, which the catalog had at a timestamp without a lease barrier. It does nothing if the catalog may
-// have been closed since, or if the current lease is as recent.
+// have been closed since, if the current lease is as recent, or if the node may have been removed (leaseremoval.go).
 func beginLease[T comparable](s *leases[T], c *Cluster, content T, at hlc.Timestamp) {
+	if !c.hasRecentView() {
+		return
+	}
 	next := &lease[T]{content, at, at.Add(c.leaseLengthAt(at)), at, c.runner.SupportsFormat(meta.FormatExactLeases)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
