@@ -33,6 +33,9 @@ func decodeArray(b string) (value.Value, string, error) {
 		return value.Value{}, "", ErrMalformed
 	}
 	of := value.Kind(inside[len(inside)-1])
+	if !of.Known() {
+		return value.Value{}, "", ErrMalformed
+	}
 	inside = inside[:len(inside)-1]
 	var items []value.Value
 	for inside != "" && inside[0] != 0 {
@@ -53,14 +56,31 @@ func decodeArray(b string) (value.Value, string, error) {
 		}
 		numbers = append(numbers, int(n))
 	}
-	if len(numbers) == 0 || numbers[0] < 0 || len(numbers) != 1+2*numbers[0] {
+	if len(numbers) == 0 || numbers[0] < 0 || numbers[0] > value.MaxDimensions || len(numbers) != 1+2*numbers[0] {
 		return value.Value{}, "", ErrMalformed
 	}
 	dimensions := make([]value.Dimension, numbers[0])
 	for i := range dimensions {
 		dimensions[i] = value.Dimension{Length: numbers[1+i], Lower: numbers[1+len(dimensions)+i]}
 	}
+	if !hasElementCount(dimensions, len(items)) {
+		return value.Value{}, "", ErrMalformed
+	}
 	return value.NewArray(items, dimensions...), after, nil
+}
+
+// hasElementCount reports whether an array with some dimensions has count elements. It divides, because a product could overflow.
+func hasElementCount(dimensions []value.Dimension, count int) bool {
+	if len(dimensions) == 0 {
+		return count == 0
+	}
+	for _, d := range dimensions {
+		if d.Length <= 0 || count%d.Length != 0 {
+			return false
+		}
+		count /= d.Length
+	}
+	return count == 1
 }
 
 // recordKey returns the key of a record: the keys of its fields, and a zero. It serves to sort and hash, and cannot be decoded.

@@ -106,6 +106,9 @@ func DecodeKey(b string, k value.Kind) (v value.Value, rest string, err error) {
 	case value.LayoutDecimals:
 		return decodeNumeric(b)
 	case value.LayoutTexts:
+		if k.Subtype() != value.Null {
+			return decodeRange(b, k)
+		}
 		return decodeEscaped(b, k)
 	}
 	n, rest, err := decodeInt(b)
@@ -121,6 +124,16 @@ func DecodeKeyTo(v *value.Value, b string, k value.Kind) (rest string, err error
 	n, rest, err := decodeInt(b)
 	*v = value.NewInt(k, n)
 	return rest, err
+}
+
+// decodeRange decodes the range or multirange of kind k at the start of the key b, and returns the rest. The functions of a range trust
+// its bytes, and would panic.
+func decodeRange(b string, k value.Kind) (value.Value, string, error) {
+	v, rest, err := decodeEscaped(b, k)
+	if err != nil || !value.IsRangeKey(k, v.Text()) {
+		return value.Value{}, "", ErrMalformed
+	}
+	return v, rest, nil
 }
 
 // decodePeriod decodes the interval at the start of the key b, and returns the rest. It has months only if the days would overflow.

@@ -192,6 +192,42 @@ func (v Value) Edges() (edges []Edge) {
 	return edges
 }
 
+// IsRangeKey reports whether s has the form of a SortKey of a range or a multirange of kind k, so that Edges can read it. It does not
+// check the order of the edges.
+func IsRangeKey(k Kind, s string) bool {
+	edges := 0
+	for ; s != ""; edges++ {
+		infinity := int(s[0]) - 2
+		s = s[1:]
+		if infinity == -1 || infinity == 1 {
+			continue
+		}
+		size := boundKeyBytes(k.Subtype(), s)
+		if infinity != 0 || size == 0 || len(s) <= size || s[size] > 1 {
+			return false
+		}
+		s = s[size+1:]
+	}
+	return edges%2 == 0 && (edges <= 2 || k.IsMultirange())
+}
+
+// boundKeyBytes returns the size of the bound with which s begins in a SortKey, 0 if that is a malformed numeric.
+func boundKeyBytes(subtype Kind, s string) int {
+	switch {
+	case subtype != Numeric:
+		return 8
+	case s == "" || int(s[0]) >= len(numberClasses):
+		return 0
+	case numberClasses[s[0]] != "":
+		return 1
+	}
+	number, rest, ok := jsonb.DecodeKey(s[1:])
+	if !ok || number.Type() != jsonb.Number {
+		return 0
+	}
+	return len(s) - len(rest)
+}
+
 // AppendRange appends a range or a multirange in text format. bound appends a value.
 func (v Value) AppendRange(b []byte, bound func([]byte, Value) []byte) []byte {
 	if v.kind.IsMultirange() {
