@@ -25,7 +25,7 @@ func (s *Schema) Describe(key string) (t *Table, index, columns string) {
 	t = t.Computed()
 	index, of := t.KeyName(), t.Key
 	if x := t.IndexByID(indexOfKey(key)); x != nil {
-		if x.Inverted() || x.Exclusion() != nil { // such keys have tokens, which may decode as malformed values
+		if x.Inverted() { // its keys have tokens, which may decode as values that no row has
 			return t, x.Name, ""
 		}
 		index, of = x.Name, x.Columns
