@@ -136,3 +136,6 @@ func (n *Node) BalanceLeader(ctx context.Context, id meta.ShardID, to consensus.
 
 // ServicePing is the service that a probe calls at a silent node.
 const ServicePing = servicePing
+
+// ServiceHeartbeat is the service that receives the heartbeats for the leader of the meta group.
+const ServiceHeartbeat = serviceHeartbeat

@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
+	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
@@ -193,6 +194,33 @@ func TestLongWatchEndsWithItsLink(t *testing.T) {
 				n.ConfirmView(within(t, 10*time.Millisecond), 100*time.Millisecond)
 			}
 			learnOfShard(2, meta.Span{Start: "m"})
+		})
+	}
+}
+
+// Nodes do not answer a slow leader of the meta group with more heartbeats, which would keep it slow.
+func TestSlowLeaderGetsFewHeartbeats(t *testing.T) {
+	t.Parallel()
+	const interval, intervals = 200 * time.Millisecond, 120
+	for name, c := range map[string]struct {
+		delay       time.Duration // of the replies to the nodes outside the meta group
+		perInterval float64
+	}{
+		"prompt replies":           {0, 2},
+		"replies within the pause": {700 * time.Millisecond, 2},
+		"replies that time out":    {3 * time.Second, 3}, // without the wait for each reply it is almost 4
+	} {
+		virtualtime.Run(t, name, func(t *testing.T) {
+			l := newNumberedCluster(t, 12, func(_ int, o *cluster.Options) {
+				o.Interval, o.DeadAfter, o.LoadWindow = interval, time.Minute, time.Minute
+			})
+			moveLeader(t, l, meta.MetaShard, l.Node(1))
+			time.Sleep(15 * time.Second) // the failure detector begins with a period of grace
+			for _, n := range nodesOutsideMetaGroup(l) {
+				l.Network().SetLink(1, n.ID(), transport.Link{Delay: c.delay})
+			}
+			beats := callsDuring(l, func() { time.Sleep(intervals * interval) }, cluster.ServiceHeartbeat)
+			require.LessOrEqual(t, float64(beats)/intervals, c.perInterval)
 		})
 	}
 }
