@@ -216,6 +216,29 @@ func TestRemovedNodeCannotWriteWithOldSchema(t *testing.T) {
 	})
 }
 
+// A removed node also keeps the roles and its blocks of sequences for a while.
+func TestChangesOutwaitTheCachesOfARemovedNode(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := bootLeasing(t, 4, meta.Format)
+		first, leaving, s := w.Node(1), w.Node(4), w.sessions[0]
+		run(t, s, "create sequence numbers cache 10")
+		run(t, s, "create role reader")
+		require.NoError(t, first.Decommission(t.Context(), leaving.ID()))
+		time.Sleep(10 * time.Second) // of virtual time, until its replicas have moved
+		require.NoError(t, first.Remove(t.Context(), leaving.ID()))
+		_, err := first.Await(t.Context(), func(s *meta.State) bool { return s.Removed(leaving.ID()) })
+		require.NoError(t, err)
+		for _, isRecent := range []bool{true, false} {
+			for _, sql := range []string{"alter role reader nologin", "select setval('numbers', 100)"} {
+				began := time.Now()
+				run(t, s, sql)
+				require.Equal(t, isRecent, time.Since(began) >= 2*time.Second, sql)
+			}
+			time.Sleep(40 * time.Second) // of virtual time, until the removal is old
+		}
+	})
+}
+
 // A node that cannot confirm its view for long may have been removed, and then no schema change waits for its lease.
 func TestNoLeaseWithOldView(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

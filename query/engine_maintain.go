@@ -22,7 +22,7 @@ import (
 // Before format 4 it does not divide a bucket of a hash-sharded table. Each node removes the gates of table locks that
 // have outlived their holders.
 func (e *Engine) Maintain(ctx context.Context, bytes int64) error {
-	e.cluster.NoteRemovals()
+	e.runner.NoteRemovals()
 	for _, d := range e.openDatabases() {
 		if err := d.Locks.Sweep(ctx); err != nil {
 			return err

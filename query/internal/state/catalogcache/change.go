@@ -331,7 +331,7 @@ func (c *Cluster) revokeLeases(ctx context.Context, subject string, at hlc.Times
 	switch {
 	case until == InUse:
 		return 0, ErrInUse
-	case err == nil && !c.removedNodeMayHoldLease(began): // only now, so that the view has each removal that the announcement knew of
+	case err == nil && !c.runner.MayMissRemovedNode(began, c.shortLeaseLength()+longLeaseExtension):
 		return max(at, until), nil
 	case ctx.Err() != nil:
 		return 0, ctx.Err()

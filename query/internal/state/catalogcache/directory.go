@@ -26,7 +26,6 @@ type Cluster struct {
 	latest      atomicptr.Pointer[catalog.Directory]
 	roles       roleCache
 	relay       relay
-	removals    removalWatch
 	leaseNeeded chan struct{} // wakes KeepLeases
 	// longLeasesFrom is the timestamp of catalog.LongLeasesKey, 0 until the node has read one.
 	longLeasesFrom atomic.Uint64

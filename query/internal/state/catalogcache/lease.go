@@ -98,9 +98,9 @@ func giveUpLease[T comparable](s *leases[T], at hlc.Timestamp) (until hlc.Timest
 }
 
 // beginLease begins a lease on content, which the catalog had at a timestamp without a lease barrier. It does nothing if the catalog may
-// have been closed since, if the current lease is as recent, or if the node may have been removed (leaseremoval.go).
+// have been closed since, if the current lease is as recent, or if the node may have been removed.
 func beginLease[T comparable](s *leases[T], c *Cluster, content T, at hlc.Timestamp) {
-	if !c.hasRecentView() {
+	if !c.runner.HasRecentView() {
 		return
 	}
 	next := &lease[T]{content, at, at.Add(c.leaseLengthAt(at)), at, c.runner.SupportsFormat(meta.FormatExactLeases)}

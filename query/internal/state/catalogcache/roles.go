@@ -105,9 +105,10 @@ func (c *Cluster) AnnounceRoles(ctx context.Context) {
 	if !c.runner.SupportsFormat(meta.FormatDatabases) { // this format has no roles
 		return
 	}
+	began := time.Now()
 	short, cancel := context.WithTimeout(context.WithoutCancel(ctx), maxRolesAge)
 	defer cancel()
-	if _, err := c.runner.Client.AnnounceSubject(short, catalog.RolesSubject, 0); err != nil {
+	if _, err := c.runner.Client.AnnounceSubject(short, catalog.RolesSubject, 0); err != nil || c.runner.MayMissRemovedNode(began, maxRolesAge) {
 		<-short.Done() // then no node uses the old ones any more
 	}
 }

@@ -20,9 +20,10 @@ type Renewal struct {
 	done  chan struct{}
 }
 
-// BeginRenewal makes AwaitRenewal wait for EndRenewal. It returns nil unless the lease has expired for tx, and no other renewal runs.
+// BeginRenewal makes AwaitRenewal wait for EndRenewal. It returns nil unless the lease has expired for tx, the node may begin another, and no
+// other renewal runs.
 func (d *Database) BeginRenewal(tx *txn.Tx) *Renewal {
-	if !d.hasExpiredFor(tx) || d.runner.IsSingleNode() {
+	if !d.hasExpiredFor(tx) || d.runner.IsSingleNode() || !d.runner.HasRecentView() {
 		return nil
 	}
 	r := &Renewal{tx.At().Add(d.cluster.leaseLengthAt(tx.At())), make(chan struct{})}

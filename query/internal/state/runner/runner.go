@@ -39,6 +39,7 @@ type Runner struct {
 	nextRowID       atomic.Int64 // see ReserveRowIDs
 	hasCatalogShard atomic.Bool
 	sweep           backgroundSweep
+	removals        removalWatch
 	// covered is the last meta.State.Placed for which EnsureShards had nothing to do, 0 if there is none.
 	covered atomic.Uint64
 	members atomicptr.Pointer[clusterSize] // the result for the latest state of the cluster

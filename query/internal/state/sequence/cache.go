@@ -405,10 +405,11 @@ func (c *Cache) Set(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *cata
 // RevokeBlocks makes all nodes give up their blocks of the sequences with these keys. If a node does not answer, it
 // waits until blockLease has passed.
 func (c *Cache) RevokeBlocks(ctx context.Context, keys ...string) error {
-	due := time.Now().Add(blockLease)
+	began := time.Now()
+	due := began.Add(blockLease)
 	for _, key := range keys {
 		c.DropBlock(key, 0)
-		if c.runner.IsSingleNode() {
+		if c.runner.IsSingleNode() && !c.runner.MayMissRemovedNode(began, blockLease) {
 			continue
 		}
 		tx, err := c.runner.Client.Begin(ctx, txn.TxOptions{ReadOnly: true})
@@ -420,7 +421,7 @@ func (c *Cache) RevokeBlocks(ctx context.Context, keys ...string) error {
 		short, cancel := context.WithDeadline(ctx, due)
 		_, err = c.runner.Client.AnnounceSubject(short, key, at)
 		cancel()
-		if err == nil {
+		if err == nil && !c.runner.MayMissRemovedNode(began, blockLease) {
 			continue
 		}
 		t := time.NewTimer(time.Until(due))
