@@ -24,6 +24,8 @@ type Machine struct {
 	windows []window       // the latest consecutive busy ones
 	idle    map[string]int // for each key of the Journal, the consecutive windows in which its shards were idle
 	trial   trialProgress
+
+	busyWindows int // so far
 }
 
 // New returns a Machine that has observed nothing.

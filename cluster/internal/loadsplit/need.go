@@ -2,13 +2,16 @@ package loadsplit
 
 import "slices"
 
-// NeedsSamples reports whether samples could change a decision about shards with these loads, among nodes of these capacities. One node
-// receives and replays all samples, so a large cluster that is even already must not take any.
-func (o Options) NeedsSamples(j *Journal, shards []Shard, capacities []float64) bool {
-	if len(capacities) < 2 || !o.isBusy(shards) {
+// NeedsSamples reports whether to sample a window in which the shards have these loads, among nodes of these capacities. Call it once for
+// each window. One node receives and replays all samples, so a large cluster that is even already takes few or none.
+func (m *Machine) NeedsSamples(j *Journal, shards []Shard, capacities []float64) bool {
+	if len(capacities) < 2 || !m.o.isBusy(shards) {
 		return false
 	}
-	if j.Trial != nil || len(j.Keys) > 0 { // only samples show whether the boundaries that load has made still pay
+	// Only samples show whether the boundaries that load has made still pay. The first of a series only begins a window.
+	const series = decisionWindows + 1
+	m.busyWindows++
+	if j.Trial != nil || (len(j.Keys) > 0 && m.busyWindows%max(series, len(capacities)/2) < series) {
 		return true
 	}
 	// Requests alone would miss a shard whose requests cost more than those of the others.

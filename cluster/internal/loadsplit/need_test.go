@@ -29,6 +29,18 @@ func TestOnlyAnUnevenClusterIsSampled(t *testing.T) {
 		"a trial":                      {journal: Journal{Trial: &Trial{}}, shards: equal(3), capacities: three, want: true},
 		"boundaries made by load":      {journal: Journal{Keys: []string{"a"}}, shards: equal(3), capacities: three, want: true},
 	} {
-		require.Equal(t, c.want, testOptions.NeedsSamples(&c.journal, c.shards, c.capacities), name)
+		require.Equal(t, c.want, New(testOptions).NeedsSamples(&c.journal, c.shards, c.capacities), name)
+	}
+}
+
+func TestLargeClusterChecksItsBoundariesInSeries(t *testing.T) {
+	for nodes, want := range map[int]int{3: 100, 9: 100, 50: 16} {
+		m, sampled := New(testOptions), 0
+		for range 100 {
+			if m.NeedsSamples(&Journal{Keys: []string{"a"}}, slices.Repeat([]Shard{{Rate: 500}}, nodes), slices.Repeat([]float64{1}, nodes)) {
+				sampled++
+			}
+		}
+		require.Equal(t, want, sampled, "%d nodes", nodes)
 	}
 }

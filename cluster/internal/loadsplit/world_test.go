@@ -162,7 +162,7 @@ func (w *world) run(windows int) {
 		require.NoError(w.t, err)
 		known := j.LastDecision()
 		o := w.observe()
-		if !testOptions.NeedsSamples(j, o.Shards, slices.Repeat([]float64{1}, w.nodes)) {
+		if !w.machine.NeedsSamples(j, o.Shards, slices.Repeat([]float64{1}, w.nodes)) {
 			o.Nodes = nil
 		}
 		w.machine.Step(j, o)
