@@ -47,6 +47,7 @@ var (
 type condition struct {
 	name                string
 	isStarved, isSkewed bool
+	settling            time.Duration // before the calls count
 	// The limits of the calls per second that the workloads do not need, by the nodes that serve them.
 	mean, busiest float64
 	workloads     []workload
@@ -55,7 +56,7 @@ type condition struct {
 var conditions = []condition{
 	{name: "equal clocks", mean: 9, busiest: 45, workloads: []workload{pointRead, pointUpdate, twoShardTransfer}},
 	{name: "starved", isStarved: true, mean: 6, busiest: 45, workloads: []workload{pointUpdate, twoShardTransfer}},
-	{name: "recovered", mean: 12, busiest: 60, workloads: []workload{pointUpdate}},
+	{name: "recovered", settling: 15 * time.Second, mean: 9, busiest: 45, workloads: []workload{pointUpdate}},
 	// All nodes read the slowest clock.
 	{name: "skewed clocks", isSkewed: true, mean: 12, busiest: 45 + fiftyNodes, workloads: []workload{pointUpdate, twoShardTransfer}},
 }
@@ -88,7 +89,10 @@ func measureScaling(t *testing.T, nodes int) map[string]float64 {
 				isSkewed.Store(cond.isSkewed)
 				time.Sleep(2 * time.Second) // until all nodes have read the clocks that were set
 			}
-			work := c.workDuring(func() { c.checkCondition(cond, costs) })
+			work := c.workDuring(func() {
+				time.Sleep(cond.settling) // of virtual time
+				c.checkCondition(cond, costs)
+			})
 			c.checkLimit(fmt.Sprint(nodes, " nodes, ", cond.name, ": changes of leader"), work.total("elections"), 0)
 		}
 	})
