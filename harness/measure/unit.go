@@ -58,6 +58,7 @@ var units = []Unit{
 	{"mean-efficiency", "higher"}, // the same by the CPU time of all nodes
 	{"self-efficiency", "higher"}, // these two for one half of the clusters of three, relative to the other
 	{"self-mean-efficiency", "higher"},
+	{"rate-efficiency", "higher"},   // operations per node, relative to theirs, if each node has a CPU
 	{"saturation", "higher"},        // CPU time per node, relative to theirs
 	{"node-loss", "lower"},          // the share of the efficiency that each added node has cost
 	{"calls/op", "lower"},           // between nodes

@@ -79,7 +79,7 @@ func formatNumber(v float64, unit string) Number {
 var shares = []string{
 	"share", "peak-share", "load-cv", "dip", "uneven", "uneven-before", "partial-share", "transfer-share", "merge-share",
 	"memory-share", "heap-growth", "goroutine-growth", "file-growth", "cost-growth", "wait-growth", "growth", "read-share", "core-share",
-	"efficiency", "mean-efficiency", "self-efficiency", "self-mean-efficiency", "saturation", "node-loss", "cpu-busy", "disk-busy", "clients-busy", "other-cpu", "cpu-throttled",
+	"efficiency", "mean-efficiency", "self-efficiency", "self-mean-efficiency", "rate-efficiency", "saturation", "node-loss", "cpu-busy", "disk-busy", "clients-busy", "other-cpu", "cpu-throttled",
 }
 
 // isNanoseconds reports whether a unit is in nanoseconds.

@@ -6,7 +6,7 @@ import "slices"
 // describe the measurement.
 var redundantUnits = []string{"min-ns", "max-ns", "p50-ns", "p90-ns", "p99.9-ns", "offered-ops/s", "lag-avg-ns", "lag-p99-ns", "invalid", "steps", "confirms",
 	"verified-ops", "elections", "other-cpu", "capacity-limit-ops/s", "clients-busy", "self-efficiency", "self-mean-efficiency",
-	"reference-calls/op", "saturation", "memory-limit-B"}
+	"reference-calls/op", "rate-efficiency", "saturation", "memory-limit-B"}
 
 // ComparableUnits returns the units of a row that are worth comparing, in the order of its lines.
 func (r *Row) ComparableUnits() []string {

@@ -11,7 +11,7 @@ import (
 
 func TestPlacementRestsAfterItsLastChange(t *testing.T) {
 	for _, metric := range []string{monitor.ElectionsMetric, snapshotsMetric} {
-		var watch placementWatch
+		watch := placementWatch{quiet: quietTime}
 		node := map[string]float64{monitor.ElectionsMetric: 0, snapshotsMetric: 0}
 		for second := range int64(6) {
 			if second == 2 {

@@ -35,7 +35,8 @@ func (s *session) measureScaleOut(ctx context.Context) error {
 	sizes, s.results.LeftOut = machines.fitting(s.ScaleOut.Sizes)
 	for _, nodes := range sizes {
 		c.crowding = validate.Crowding(processesOf(nodes), machines.cpus)
-		c.spare = time.Duration(float64(s.ScaleOut.Spare) * c.crowding)
+		c.spare = c.crowded(s.ScaleOut.Spare)
+		c.hasOwnCPUs = processesOf(nodes) <= machines.cpus
 		if err := c.measureSize(ctx, nodes); err != nil {
 			return fmt.Errorf("%d nodes: %w", nodes, err)
 		}
@@ -47,9 +48,15 @@ func (s *session) measureScaleOut(ctx context.Context) error {
 type comparison struct {
 	*session
 
-	crowding float64       // of the current size
-	spare    time.Duration // what the current size has left for cases near a limit
-	smaller  map[validate.ScaleOutCase]efficiencyAt
+	crowding   float64       // of the current size
+	hasOwnCPUs bool          // each process of the current size can have a CPU
+	spare      time.Duration // what the current size has left for cases near a limit
+	smaller    map[validate.ScaleOutCase]efficiencyAt
+}
+
+// crowded lengthens a duration for the crowding of the current size.
+func (c *comparison) crowded(d time.Duration) time.Duration {
+	return time.Duration(float64(d) * c.crowding)
 }
 
 // measureSize starts a cluster and its reference, and measures all cases. The reference is new too: old row versions would make it slower.
@@ -80,7 +87,7 @@ func (c *comparison) measureCases(ctx context.Context, all fleet) error {
 		}
 	}
 	c.Progress(fmt.Sprintf("%d nodes: waiting for the shards to spread", nodes))
-	if err := all.awaitPlacement(ctx, time.Duration(float64(c.ScaleOut.Patience)*c.crowding)); err != nil {
+	if err := all.awaitPlacement(ctx, c.crowded(c.ScaleOut.Patience), c.crowded(quietTime)); err != nil {
 		return err
 	}
 	for _, mix := range validate.AllMixes {

@@ -36,7 +36,7 @@ func (c *comparison) measureMix(ctx context.Context, all fleet, cases []validate
 	}
 	var runs []*caseRun
 	for _, x := range cases {
-		r := &caseRun{ScaleOutCase: x, name: x.Name(nodes), length: time.Duration(float64(c.ScaleOut.LengthOf(x)) * c.crowding)}
+		r := &caseRun{ScaleOutCase: x, name: x.Name(nodes), length: c.crowded(c.ScaleOut.LengthOf(x))}
 		c.Progress(r.name + ", warming up")
 		r.clients, err = all.connect(ctx, x, placed[x.Tables])
 		defer r.clients.close()
@@ -111,6 +111,9 @@ func (c *comparison) lines(r *caseRun, nodes int) string {
 	for i, s := range r.samples {
 		values := sides.figures(i, c.smaller[r.ScaleOutCase])
 		maps.Copy(values, r.counts)
+		if c.hasOwnCPUs { // otherwise the scheduler decides how the sides share the CPUs
+			values[validate.RateUnit] = values[validate.MeanEfficiencyUnit] * values[validate.SaturationUnit]
+		}
 		text.WriteString(c.line(r.name, s.results[0].Done(), values))
 	}
 	return text.String()

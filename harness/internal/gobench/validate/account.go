@@ -146,8 +146,14 @@ func (v *validation) diagnoseByAccount(x *row, measured *results.Row) diagnosis 
 		one.Evidence = append(one.Evidence, fmt.Sprintf("--latency adds %v to each round trip", v.options.layout.Latency))
 	}
 	isUsual := slices.Contains([]accounting.Kind{accounting.KindCPU, accounting.KindOtherPrograms, accounting.KindNone}, b.Kind)
+	if b.Kind == accounting.KindNetwork && b.Gain > 0 && b.Gain < leastFaultGain { // the other nodes are short of CPUs
+		isUsual = true
+	}
 	return diagnosis{cause: one.Cause, evidence: one.Evidence, recommendations: []recommendation{one}, isFault: !isUsual || b.IsHotNode()}
 }
+
+// leastFaultGain is the gain below which a wait is no fault: the CPUs are so busy that they would limit the benchmark anyway.
+const leastFaultGain = 1.25
 
 func quotaCause(cpus, throttled float64) string {
 	return fmt.Sprintf("a CPU quota of %.2g CPUs stopped the processes in %s of its periods", cpus, percent(throttled))

@@ -72,6 +72,20 @@ func TestAFaultComesBeforeALackOfCPUs(t *testing.T) {
 		subjects = append(subjects, x.Subject)
 	}
 	require.Equal(t, []string{"transactions", "cross-shard queries", "queries"}, subjects)
+	require.Contains(t, o.stdout, "(transactions, throughput)", "the headline names the row that is explained")
+}
+
+// On busy CPUs each benchmark also waits for other nodes. A narrow miss of that kind must not hide a layer that has become slow.
+func TestWaitOnBusyCPUsIsNoFault(t *testing.T) {
+	for cpus, want := range map[float64]string{0.5: "transactions", 1.94: "cross-shard queries"} {
+		f := newFakeCluster()
+		f.rates[ProcessTransactions], f.rates[ProcessCrossShard] = 900, 400
+		f.ending.Accounts = map[string]Explained{
+			ProcessTransactions: {Account: accountWith(accounting.OtherNodes, 0.8, cpus)}, ProcessCrossShard: {Account: accountWith(accounting.Running, 0.8, 1.94)},
+		}
+		o, _ := f.validate(t, "--hosts", "local")
+		require.Equal(t, want, o.record(t).Recommendations[0].Subject)
+	}
 }
 
 func TestLayersHaveTheAccountOfTheirProfiledRun(t *testing.T) {

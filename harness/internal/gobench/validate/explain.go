@@ -66,6 +66,7 @@ func (v *validation) explain(r *record, set *results.Set) {
 			state = "has the least headroom"
 		}
 		if r.Bottleneck == nil {
+			r.tightest = x
 			r.Bottleneck = &bottleneck{x.Baseline, fmt.Sprintf("%s, %s (%s, baseline %s).", x.title(), state, x.valueText(), x.limitText()), d.cause, d.evidence}
 		}
 		for _, one := range d.recommendations {

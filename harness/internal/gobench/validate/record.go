@@ -51,6 +51,7 @@ type record struct {
 	Notes   []string    `json:"notes,omitempty"`
 	Against *comparison `json:"against,omitempty"`
 
+	tightest  *row // of the Bottleneck
 	isPartial bool // it has only the rows of --only, or of a running cluster
 	cpus      int  // of this machine; 0 if the nodes may be elsewhere
 }
@@ -99,11 +100,11 @@ func (v *validation) conclude(took time.Duration) (*record, error) {
 	if v.earlier != nil {
 		v.addChanges(r, set)
 	}
-	r.setVerdict()
 	if err := v.addAccounts(r); err != nil {
 		return nil, err
 	}
 	v.explain(r, set)
+	r.setVerdict()
 	page, err := v.page(r, set, samples)
 	if err != nil {
 		return nil, err

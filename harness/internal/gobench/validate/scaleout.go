@@ -29,6 +29,7 @@ const (
 	OwnEfficiencyUnit     = "self-efficiency"
 	OwnMeanEfficiencyUnit = "self-mean-efficiency"
 	SaturationUnit        = "saturation"
+	RateUnit              = "rate-efficiency"
 	NodeLossUnit          = "node-loss"
 	CallsUnit             = "calls/op"
 	ReferenceCallsUnit    = "reference-calls/op"
@@ -194,14 +195,18 @@ func scaleOutRows(set *results.Set, function string) []*results.Row {
 	return slices.DeleteFunc(set.Rows(), func(r *results.Row) bool { return r.Package != ProcessPackage || r.Samples[0].Base != function })
 }
 
-// leastSaturation is the share of the reference's CPU time per node below which a cluster counts as waiting. Crowded CPUs are divided evenly.
-const leastSaturation = 0.7
+// The shares of the reference's CPU time and operations per node, below which a cluster counts as waiting. Crowded CPUs are divided about evenly.
+const leastSaturation, leastRate = 0.7, 0.9
+
+// isWaiting reports whether the cluster of a case has left CPU time unused that its reference has used.
+func isWaiting(r *results.Row) bool {
+	isBelow := func(unit string, least float64) bool { return len(r.Values(unit)) > 0 && r.Median(unit) < least }
+	return isBelow(SaturationUnit, leastSaturation) || (isBelow(RateUnit, leastRate) && !isBelow(MeanEfficiencyUnit, leastRate))
+}
 
 // amendScaleOut withdraws any verdict but a miss unless all sizes were measured, at full load and on disks.
 func (v *validation) amendScaleOut(f *baseline.Finding, set *results.Set) {
-	waiting := slices.DeleteFunc(scaleOutRows(set, ProcessScaleOut), func(r *results.Row) bool {
-		return len(r.Values(SaturationUnit)) == 0 || r.Median(SaturationUnit) >= leastSaturation
-	})
+	waiting := slices.DeleteFunc(scaleOutRows(set, ProcessScaleOut), func(r *results.Row) bool { return !isWaiting(r) })
 	switch err := errors.Join(v.onProcesses.Failure, v.onProcesses.ScaleOutFailure); {
 	case f.Verdict == baseline.Miss:
 	case v.names[processCases[transactions]] == "":

@@ -111,12 +111,14 @@ func TestUnfinishedScalingDoesNotPass(t *testing.T) {
 
 // A cluster whose commits wait for a timer would be as efficient as its reference.
 func TestWaitingClusterDoesNotPass(t *testing.T) {
-	for saturation, status := range map[string]int{"0.5": cli.StatusMissing, "0.9": cli.StatusOK} {
+	for saturation, status := range map[string]int{
+		"0.5": cli.StatusMissing, "0.8": cli.StatusOK, "0.8 rate-efficiency 0.8": cli.StatusMissing, "0.95 rate-efficiency 0.95": cli.StatusOK,
+	} {
 		f := newFakeCluster()
 		f.scaleOut = map[string][]string{ScaleOutCase{HashedTables, Tenants, Updates}.Name(12): {scalingFigures(1, 1, 0, 0) + " " + saturation + " saturation"}}
 		o, _ := f.validate(t, "--only", "scaling")
 		require.Equal(t, status, o.status, o.stdout)
-		require.Equal(t, status != cli.StatusOK, strings.Contains(o.words(), "updates of tenants in hashed tables used only 50 %"), o.stdout)
+		require.Equal(t, status != cli.StatusOK, strings.Contains(o.words(), "updates of tenants in hashed tables used only"), o.stdout)
 	}
 }
 

@@ -76,22 +76,10 @@ type line struct {
 // lines returns the baselines of the specification, and those of the mode. A run of some rows has a line for each.
 func (r *record) lines() (all []line) {
 	for _, x := range r.Rows {
-		l := line{x.Subject, x.Quantity, x}
-		switch {
-		case x.Verdict == baseline.NotApplicable:
+		if x.Verdict == baseline.NotApplicable {
 			continue
-		case x.benchmark == scaleOut:
-			l.quantity, _, _ = strings.Cut(x.Quantity, " of the busiest node")
-			l.quantity, _, _ = strings.Cut(l.quantity, " of all nodes")
-			if nodes := r.ScaleOut.largest(); nodes != "" {
-				l.subject += " to " + nodes + " nodes"
-			}
-		case !r.isPartial:
-			l.subject = strings.TrimSuffix(l.subject, endToEndSubject)
-			if l.subject == queriesSubject {
-				l.subject = crossShardSubject
-			}
 		}
+		l := r.lineOf(x)
 		i := slices.IndexFunc(all, func(o line) bool { return o.subject == l.subject && o.quantity == l.quantity })
 		if i < 0 {
 			all = append(all, l)
@@ -100,6 +88,25 @@ func (r *record) lines() (all []line) {
 		}
 	}
 	return all
+}
+
+// lineOf returns a row with the name of its baseline on the screen.
+func (r *record) lineOf(x *row) line {
+	l := line{x.Subject, x.Quantity, x}
+	switch {
+	case x.benchmark == scaleOut:
+		l.quantity, _, _ = strings.Cut(x.Quantity, " of the busiest node")
+		l.quantity, _, _ = strings.Cut(l.quantity, " of all nodes")
+		if nodes := r.ScaleOut.largest(); nodes != "" {
+			l.subject += " to " + nodes + " nodes"
+		}
+	case !r.isPartial:
+		l.subject = strings.TrimSuffix(l.subject, endToEndSubject)
+		if l.subject == queriesSubject {
+			l.subject = crossShardSubject
+		}
+	}
+	return l
 }
 
 // compareRows orders rows by their verdict and then by their headroom, the worst first.
@@ -134,6 +141,9 @@ func (r *record) setVerdict() {
 	}
 	if first.Verdict != baseline.Pass {
 		worst := slices.MinFunc(lines, func(a, b line) int { return compareRows(a.row, b.row) })
+		if r.tightest != nil && r.tightest.Verdict == baseline.Miss { // the row that the screen explains
+			worst = r.lineOf(r.tightest)
+		}
 		r.Verdict += " (" + worst.subject + ", " + worst.quantity + ")"
 	}
 	if len(r.Failures) > 0 {
