@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 )
 
 // A child is a process of the agent.
@@ -80,6 +82,13 @@ func (s *server) signal(_ context.Context, r signalRequest) (none, error) {
 		p.isStopped.Store(false)
 	}
 	return none{}, sendSignal(p.cmd.Process, r.Signal)
+}
+
+func (s *server) pin(_ context.Context, r pinRequest) (none, error) {
+	if _, err := s.child(r.PID); err != nil {
+		return none{}, err
+	}
+	return none{}, machineload.OwnAffinity().Keep(r.PID, r.CPU, r.CPU+1)
 }
 
 func (s *server) wait(_ context.Context, pid int) (failure string, err error) {

@@ -45,11 +45,14 @@ type signalRequest struct {
 	Signal Signal
 }
 
+type pinRequest struct{ PID, CPU int }
+
 var (
 	startProcess  = operation[Invocation, int]("start")
 	signalProcess = operation[signalRequest, none]("signal")
 	awaitProcess  = operation[int, string]("wait") // how it has failed, or ""
 	readCPUTime   = operation[int, time.Duration]("cpu")
+	pinProcess    = operation[pinRequest, none]("pin")
 	attachStdio   = streamOperation[int]("stdio")
 	attachStderr  = streamOperation[int]("stderr")
 )
@@ -86,6 +89,12 @@ func (p *Process) Signal(s Signal) error {
 // CPUTime returns what the process has used, without waking it. It is 0 if the process has ended or the host is not Linux.
 func (p *Process) CPUTime(ctx context.Context) (time.Duration, error) {
 	return readCPUTime.call(ctx, p.host, p.PID)
+}
+
+// Pin confines the process to one of its host's CPUs, which are numbered from 0. It has no effect outside Linux.
+func (p *Process) Pin(ctx context.Context, cpu int) error {
+	_, err := pinProcess.call(ctx, p.host, pinRequest{p.PID, cpu})
+	return err
 }
 
 // Wait waits until the process has exited and its standard error is copied, and closes its Stdout. It returns an error unless the status was 0.

@@ -90,6 +90,7 @@ func (s *server) routes() *http.ServeMux {
 	signalProcess.serve(mux, s.signal)
 	awaitProcess.serve(mux, s.wait)
 	readCPUTime.serve(mux, func(_ context.Context, pid int) (time.Duration, error) { return machineload.ProcessTime(pid), nil })
+	pinProcess.serve(mux, s.pin)
 	attachStdio.serve(mux, s.attachStdio)
 	attachStderr.serve(mux, s.attachStderr)
 	dialFrom.serve(mux, serveDial)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -30,7 +31,7 @@ func (s *session) measureScaleOut(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", validate.ErrNotMeasured, err)
 	}
-	c := &comparison{session: s, smaller: map[validate.ScaleOutCase]efficiencyAt{}}
+	c := &comparison{session: s, random: rand.New(rand.NewPCG(1, 0)), smaller: map[validate.ScaleOutCase]efficiencyAt{}}
 	var sizes []int
 	sizes, s.results.LeftOut = machines.fitting(s.ScaleOut.Sizes)
 	for _, nodes := range sizes {
@@ -48,6 +49,7 @@ func (s *session) measureScaleOut(ctx context.Context) error {
 type comparison struct {
 	*session
 
+	random     *rand.Rand    // deals the nodes onto the CPUs
 	crowding   float64       // of the current size
 	hasOwnCPUs bool          // each process of the current size can have a CPU
 	spare      time.Duration // what the current size has left for cases near a limit

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 )
 
 func TestEachThreadIsConfined(t *testing.T) {
@@ -25,9 +27,9 @@ func TestEachThreadIsConfined(t *testing.T) {
 	}
 	expect(HalfCPUs, max(min(cpus.threads, runtime.NumCPU())/2, 1))
 	if cpus.threads >= runtime.NumCPU() {
-		half := ownAffinity()
+		half := machineload.OwnAffinity()
 		expect(OwnCPUs, 1)
-		require.Equal(t, runtime.NumCPU() == 1, ownAffinity() == half, "the last node gets the last CPU")
+		require.Equal(t, runtime.NumCPU() == 1, machineload.OwnAffinity() == half, "the last node gets the last CPU")
 	}
 	expect(AllCPUs, runtime.NumCPU())
 	require.Equal(t, cpus.threads, runtime.GOMAXPROCS(0))

@@ -1,4 +1,4 @@
-package nodeload
+package machineload
 
 import (
 	"errors"
@@ -8,18 +8,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const hasAffinity = true
+// HasAffinity says that Affinity.Keep has an effect.
+const HasAffinity = true
 
-// An affinity has the CPUs on which the kernel runs a process.
-type affinity struct{ allowed unix.CPUSet }
+// An Affinity has the CPUs on which the kernel runs a process.
+type Affinity struct{ allowed unix.CPUSet }
 
-func ownAffinity() (a affinity) {
-	_ = unix.SchedGetaffinity(0, &a.allowed) // keep fails with an empty set
+// OwnAffinity returns the CPUs that this process may use now.
+func OwnAffinity() (a Affinity) {
+	_ = unix.SchedGetaffinity(0, &a.allowed) // Keep fails with an empty set
 	return a
 }
 
-// keep confines all threads to a range of the allowed CPUs.
-func (a affinity) keep(from, to int) error {
+// Keep confines all threads of a process to a range of the allowed CPUs.
+func (a Affinity) Keep(pid, from, to int) error {
 	var kept unix.CPUSet
 	for cpu, place := 0, 0; place < min(to, a.allowed.Count()); cpu++ {
 		if !a.allowed.IsSet(cpu) {
@@ -33,7 +35,7 @@ func (a affinity) keep(from, to int) error {
 	// A new thread inherits the CPUs of its parent, which may not have had its turn yet.
 	for done, known := map[int]bool{}, -1; len(done) > known; {
 		known = len(done)
-		threads, err := os.ReadDir("/proc/self/task")
+		threads, err := os.ReadDir("/proc/" + strconv.Itoa(pid) + "/task")
 		if err != nil {
 			return err
 		}
