@@ -105,7 +105,8 @@ func (s *loadSplitter) observe(state *meta.State) (*loadsplit.Observation, error
 		capacities[i] = capacityOf(node)
 	}
 	earlier := s.round
-	if s.round = (sampleRound{}); !s.machine.NeedsSamples(s.journal, o.Shards, capacities) {
+	s.round = sampleRound{}
+	if !s.machine.NeedsSamples(s.journal, o.Shards, capacities) {
 		return o, nil
 	}
 	ctx, cancel := context.WithTimeout(s.n.ctx, shardRequestTimeout)

@@ -13,6 +13,9 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
+// ProfileLabel begins the evidence that lists the functions with the most CPU time.
+const ProfileLabel = "CPU profile: "
+
 // Finding describes the bottleneck, with its evidence, the next step and what that can gain. It has no Test. The gain is one of throughput
 // for a closed loop, and otherwise one of latency.
 func (b *Bottleneck) Finding(isClosedLoop bool) finding.Finding {
@@ -249,7 +252,7 @@ func (b *Bottleneck) resourceEvidence() (facts []string) {
 		for _, f := range a.Functions[:min(len(a.Functions), shownFunctions)] {
 			list = append(list, errorkinds.Printable(f.Name)+" "+Percent(f.Share))
 		}
-		facts = append(facts, "CPU profile: "+strings.Join(list, ", "))
+		facts = append(facts, ProfileLabel+strings.Join(list, ", "))
 	}
 	return facts
 }

@@ -36,7 +36,7 @@ func (s *session) measureScaleOut(ctx context.Context) error {
 	sizes, s.results.LeftOut = machines.fitting(s.ScaleOut.Sizes)
 	for _, nodes := range sizes {
 		c.crowding = validate.Crowding(processesOf(nodes), machines.cpus)
-		c.spare = c.crowded(s.ScaleOut.Spare)
+		c.spare = s.ScaleOut.Spare
 		c.hasOwnCPUs = processesOf(nodes) <= machines.cpus
 		if err := c.measureSize(ctx, nodes); err != nil {
 			return fmt.Errorf("%d nodes: %w", nodes, err)

@@ -85,6 +85,7 @@ func TestWaitOnBusyCPUsIsNoFault(t *testing.T) {
 		}
 		o, _ := f.validate(t, "--hosts", "local")
 		require.Equal(t, want, o.record(t).Recommendations[0].Subject)
+		require.Equal(t, cpus > 1, strings.Contains(o.stdout, "CPU profile: txn.hottest"), o.stdout)
 	}
 }
 

@@ -123,7 +123,7 @@ type ScaleOutPlan struct {
 	Sizes []int // ascending
 	// Length is that of a sample of updates, before Crowding.
 	Length time.Duration
-	// Spare is the time at each size for further samples of the cases near a limit, before Crowding.
+	// Spare is the time at each size for further samples of the cases near a limit.
 	Spare time.Duration
 	// Patience is how long the shards of new tables may take to spread, before Crowding.
 	Patience time.Duration

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/phantomdb/phantomdb/harness/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
@@ -52,6 +53,11 @@ func (r *record) writeScreen(c *cli.Console, page string) {
 		wrap(c.Out, "tightest: ", b.Summary+" "+b.Cause)
 	}
 	if len(r.Recommendations) > 0 && r.Status == cli.StatusMiss {
+		for _, fact := range r.Recommendations[0].Evidence {
+			if strings.HasPrefix(fact, accounting.ProfileLabel) { // it names the layer, which may be below that of the row
+				wrap(c.Out, "", fact)
+			}
+		}
 		wrap(c.Out, "next step: ", r.Recommendations[0].Action)
 	}
 	fmt.Fprintln(c.Out, "report:", page)
