@@ -73,6 +73,15 @@ func (s *State) RemovedCount() uint64 {
 	return used - uint64(s.NodeCount())
 }
 
+// IsPlacedAlike reports whether the shards of a span have the same members and moves in another state.
+func (s *State) IsPlacedAlike(other *State, span Span) bool {
+	return slices.EqualFunc(s.In(span), other.In(span), func(x, y *Shard) bool {
+		_, movesHere := s.Move(x.ID)
+		_, movesThere := other.Move(y.ID)
+		return x.Version == y.Version && movesHere == movesThere
+	})
+}
+
 // Shard returns the shard with an id.
 func (s *State) Shard(id ShardID) (*Shard, bool) { return treesOf(s).shards.Get(id) }
 

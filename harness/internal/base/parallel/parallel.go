@@ -1,4 +1,3 @@
-// Package parallel runs calls at the same time. Unlike errgroup it keeps all their errors.
 package parallel
 
 import (

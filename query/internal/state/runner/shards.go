@@ -173,22 +173,13 @@ func (r *Runner) awaitSpread(ctx context.Context, g catalog.Group) {
 			patience = maxMoveGap
 		}
 		pause, endPause := context.WithTimeout(ctx, patience)
-		_, err := r.Node.Await(pause, func(s *meta.State) bool { return !isPlacedAlike(view, s, g) })
+		_, err := r.Node.Await(pause, func(s *meta.State) bool { return !s.IsPlacedAlike(view, spanOf(g)) }) // other shards may move for hours
 		endPause()
 		if errors.Is(err, txn.ErrClosed) {
 			return
 		}
 		hasChanged = err == nil
 	}
-}
-
-// isPlacedAlike reports whether the shards of a group have the same members and moves in two states. Other shards may move for hours.
-func isPlacedAlike(a, b *meta.State, g catalog.Group) bool {
-	return slices.EqualFunc(a.In(spanOf(g)), b.In(spanOf(g)), func(x, y *meta.Shard) bool {
-		_, movesInA := a.Move(x.ID)
-		_, movesInB := b.Move(y.ID)
-		return x.Version == y.Version && movesInA == movesInB
-	})
 }
 
 // maxConcurrentSplits bounds the splits of one group that are under way. Each wakes at every change of the cluster's state.

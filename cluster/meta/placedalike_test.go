@@ -1,4 +1,4 @@
-package runner
+package meta_test
 
 import (
 	"fmt"
@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/kv"
-	"github.com/phantomdb/phantomdb/query/catalog"
 )
 
 // stateAfter returns the state of a cluster of two nodes after some commands, which must succeed.
@@ -37,12 +36,10 @@ func stateAfter(t *testing.T, more ...meta.Command) *meta.State {
 	return m.State()
 }
 
-// Only the changes of a group's own shards prolong the wait for its spread.
-func TestPlacedAlikeIgnoresOtherGroups(t *testing.T) {
+func TestPlacedAlikeIgnoresOtherSpans(t *testing.T) {
 	const own, other = meta.MetaShard + 1, meta.MetaShard + 2
-	group := catalog.Group{ID: 5}
-	middle := catalog.BucketStart(group.ID, 1)
-	spans := map[meta.ShardID]meta.Span{own: {Start: spanOf(group).Start, End: middle}, other: spanOf(catalog.Group{ID: 6})}
+	table := meta.Span{Start: "a", End: "c"}
+	spans := map[meta.ShardID]meta.Span{own: {Start: "a", End: "b"}, other: {Start: "c", End: "d"}}
 	create := func(request uint64, span meta.Span) meta.Command {
 		return &meta.Create{Request: request, Span: span, Want: 1, Nodes: []consensus.NodeID{1}}
 	}
@@ -59,16 +56,16 @@ func TestPlacedAlikeIgnoresOtherGroups(t *testing.T) {
 	}{
 		"own shard moves":             {move(own), false},
 		"own shard has new members":   {report(own, 2), false},
-		"group gets a shard":          {create(3, meta.Span{Start: middle, End: spanOf(group).End}), false},
+		"table gets a shard":          {create(3, meta.Span{Start: "b", End: "c"}), false},
 		"other shard moves":           {move(other), true},
 		"other shard has new members": {report(other, 2), true},
 		"node joins":                  {&meta.Join{Request: 3, Profile: meta.Profile{Formats: meta.Range{Min: 1, Max: 1}}}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			before, after := stateAfter(t, setup...), stateAfter(t, append(slices.Clip(setup), c.change)...)
-			require.Equal(t, c.isAlike, isPlacedAlike(before, after, group))
-			require.Equal(t, c.isAlike, isPlacedAlike(after, before, group))
-			require.True(t, isPlacedAlike(after, after, group))
+			require.Equal(t, c.isAlike, before.IsPlacedAlike(after, table))
+			require.Equal(t, c.isAlike, after.IsPlacedAlike(before, table))
+			require.True(t, after.IsPlacedAlike(after, table))
 		})
 	}
 }
