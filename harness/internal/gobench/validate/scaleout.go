@@ -131,7 +131,7 @@ type ScaleOutPlan struct {
 
 var scaleOutPlans = map[benchmode.Mode]ScaleOutPlan{
 	benchmode.Quick:    {Sizes: []int{12}, Length: 400 * time.Millisecond, Spare: 30 * time.Second, Patience: 12 * time.Second},
-	benchmode.Standard: {Sizes: []int{leastScaleOut, 12, 25, LargestCluster}, Length: 400 * time.Millisecond, Spare: 25 * time.Second, Patience: 20 * time.Second},
+	benchmode.Standard: {Sizes: []int{12, 25, LargestCluster}, Length: 400 * time.Millisecond, Spare: 25 * time.Second, Patience: 20 * time.Second},
 }
 
 // leastScaleOut is the least size whose reference can be compared with itself.

@@ -55,7 +55,7 @@ func TestEachCaseAndSizeIsJudged(t *testing.T) {
 		f := newFakeCluster()
 		f.scaleOut = map[string][]string{x.Name(x.nodes): {x.figures}}
 		o, rows := f.validate(t, "--only", "scaling")
-		require.Len(t, o.record(t).ScaleOut, 4*len(ScaleOutCases()))
+		require.Len(t, o.record(t).ScaleOut, 3*len(ScaleOutCases()))
 		require.Equal(t, x.Load == RawRandomKeys, strings.Contains(o.words(), "reads 50 %, updates 97 %"), o.stdout)
 		if x.missed == "" {
 			require.Equal(t, cli.StatusOK, o.status, o.stdout)
@@ -124,8 +124,8 @@ func TestWaitingClusterDoesNotPass(t *testing.T) {
 
 func TestSizesOfTheScaling(t *testing.T) {
 	for args, sizes := range map[string][]int{
-		"": {6, 12, 25, 50}, "--nodes 5": {6, 12, 25, 50}, "--mode quick": {12}, "--hosts a,b,c": {6, 12, 25, 50}, "--mode stress": nil, "--only end-to-end": nil,
-		"--only scaling --nodes 20": {6, 12, 20}, "--only scaling --nodes 3": {6}, "--only scaling --mode quick --nodes 50": {12, 50},
+		"": {12, 25, 50}, "--nodes 5": {12, 25, 50}, "--mode quick": {12}, "--hosts a,b,c": {12, 25, 50}, "--mode stress": nil, "--only end-to-end": nil,
+		"--only scaling --nodes 20": {12, 20}, "--only scaling --nodes 3": {6}, "--only scaling --mode quick --nodes 50": {12, 50},
 	} {
 		f := newFakeCluster()
 		f.validate(t, strings.Fields(args)...)

@@ -24,7 +24,7 @@ const (
 )
 
 // shortDuration keeps a standard run short. It is the default there for a timed case without a baseline, and for SQL without --hosts.
-const shortDuration = 18 * time.Second
+const shortDuration = 12 * time.Second
 
 // tightFactor multiplies the samples of transactions and queries in a standard run. They are short, and close to their limits on a small
 // machine. The confidence interval of six samples reaches to the worst one, so one slow second would take the verdict away.
