@@ -383,6 +383,19 @@ func TestStoppingNodeHandsLocksOver(t *testing.T) {
 	})
 }
 
+// When all nodes stop at once, the last one has no successor to wait for.
+func TestLocksAreNotHandedToAShardWithoutMajority(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits})
+		w.holder(3, readCommitted, "90/a")
+		require.Len(t, w.lockedKeys(3, "90/a"), 1)
+		w.crash(1)
+		w.crash(2)
+		time.Sleep(2 * time.Second) // of virtual time, until the lease has ended
+		require.NoError(t, w.parts[2].HandOverLocks(contextWithin(t, 20*time.Second)))
+	})
+}
+
 // Until the format is raised, locks work as in the release before, and requests and the log have nothing new.
 func TestLocksBeforeTheFormatIsRaised(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

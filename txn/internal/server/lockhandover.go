@@ -37,10 +37,11 @@ const (
 
 // A recordedTable is a lock table that the log may name.
 type recordedTable struct {
-	s      *Leaseholder
-	closed chan struct{} // closed when locks is set
-	locks  []lock.Lock   // at the end of the lease, sorted by key
-	taken  chan struct{} // closed when later leaseholders have the locks, or never will
+	s        *Leaseholder
+	closed   chan struct{} // closed when locks is set
+	locks    []lock.Lock   // at the end of the lease, sorted by key
+	taken    chan struct{} // closed when later leaseholders have the locks, or never will
+	stranded chan struct{} // closed when a shard of the locks has had no majority
 }
 
 // recordedTables has the recorded tables of a node, by ID.
@@ -96,7 +97,7 @@ func (s *Leaseholder) appendLockTable(command []byte) []byte {
 		// Random, so that neither IDs nor grants repeat after a restart. The highest bit keeps grants from wrapping to 0.
 		s.tableID = rand.Uint64()>>1 | 1
 		s.lastGrant.Store(s.tableID)
-		t := &recordedTable{s: s, closed: make(chan struct{}), taken: make(chan struct{})}
+		t := &recordedTable{s: s, closed: make(chan struct{}), taken: make(chan struct{}), stranded: make(chan struct{})}
 		s.p.tables.set(s.tableID, t)
 		s.p.background.Go(t.retire)
 	}
@@ -132,15 +133,19 @@ func (t *recordedTable) retire() {
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, maxRetirement)
 	defer cancel()
-	n := atomicptr.Load(&p.node)
+	n, strand := atomicptr.Load(&p.node), sync.OnceFunc(func() { close(t.stranded) })
 	for rest := t.locks; len(rest) > 0 && ctx.Err() == nil; {
 		route, _ := n.Locate(rest[0].Key)
 		some := locksIn(rest, route.Span)
 		if len(some) > 0 {
 			span := meta.Span{Start: some[0].Key, End: some[len(some)-1].Key + "\x00"}
-			if _, err := n.CallSpan(ctx, protocol.ServiceLease, span, nil); err == nil {
+			_, err := n.CallSpan(ctx, protocol.ServiceLease, span, nil)
+			if err == nil {
 				rest = rest[len(some):]
 				continue
+			}
+			if errors.As(err, new(*cluster.UnavailableError)) {
+				strand()
 			}
 		}
 		tasks.Sleep(ctx, 10*time.Millisecond)
@@ -164,7 +169,8 @@ func (p *Participant) serveLease(context.Context, *Leaseholder, *cluster.Request
 	return protocol.Ack{}.Encode(), nil
 }
 
-// HandOverLocks waits until other leaseholders have taken over the locks of all leases that have ended.
+// HandOverLocks waits until other leaseholders have taken over the locks of all leases that have ended, unless their shards have no
+// majority.
 func (p *Participant) HandOverLocks(ctx context.Context) error {
 	p.shutDownStaleLeaseholders(p.allLeaseholders())
 	p.tables.mu.Lock()
@@ -176,6 +182,7 @@ func (p *Participant) HandOverLocks(ctx context.Context) error {
 		}
 		select {
 		case <-t.taken:
+		case <-t.stranded: // as when all nodes stop at once; the fence aborts the holders
 		case <-ctx.Done():
 			return fmt.Errorf("txn: the locks of shard %d were not handed over: %w", t.s.r.Shard(), context.Cause(ctx))
 		}
