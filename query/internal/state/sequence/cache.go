@@ -407,8 +407,10 @@ func (c *Cache) Set(ctx context.Context, tx *txn.Tx, root *catalog.Root, q *cata
 func (c *Cache) RevokeBlocks(ctx context.Context, keys ...string) error {
 	began := time.Now()
 	due := began.Add(blockLease)
-	for _, key := range keys {
+	for _, key := range keys { // before any wait, which may be cancelled: the blocks of a single node do not expire
 		c.DropBlock(key, 0)
+	}
+	for _, key := range keys {
 		if c.runner.IsSingleNode() && !c.runner.MayMissRemovedNode(began, blockLease) {
 			continue
 		}
