@@ -8,10 +8,12 @@ func (m *Machine) NeedsSamples(j *Journal, shards []Shard, capacities []float64)
 	if len(capacities) < 2 || !m.o.isBusy(shards) {
 		return false
 	}
-	// Only samples show whether the boundaries that load has made still pay. The first of a series only begins a window.
-	const series = decisionWindows + 1
+	// Only samples show whether the boundaries that load has made still pay. The first of a series only begins a window, and
+	// the second is small, since the nodes have sampled ever less during the pause.
+	const series = decisionWindows + 2
+	isInSeries := m.busyWindows%max(series, len(capacities)/2) < series
 	m.busyWindows++
-	if j.Trial != nil || (len(j.Keys) > 0 && m.busyWindows%max(series, len(capacities)/2) < series) {
+	if j.Trial != nil || (len(j.Keys) > 0 && isInSeries) {
 		return true
 	}
 	// Requests alone would miss a shard whose requests cost more than those of the others.

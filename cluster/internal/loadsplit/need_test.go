@@ -34,7 +34,7 @@ func TestOnlyAnUnevenClusterIsSampled(t *testing.T) {
 }
 
 func TestLargeClusterChecksItsBoundariesInSeries(t *testing.T) {
-	for nodes, want := range map[int]int{3: 100, 9: 100, 50: 16} {
+	for nodes, want := range map[int]int{3: 100, 9: 100, 50: 20} {
 		m, sampled := New(testOptions), 0
 		for range 100 {
 			if m.NeedsSamples(&Journal{Keys: []string{"a"}}, slices.Repeat([]Shard{{Rate: 500}}, nodes), slices.Repeat([]float64{1}, nodes)) {
