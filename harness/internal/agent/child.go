@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -85,7 +86,8 @@ func (s *server) signal(_ context.Context, r signalRequest) (none, error) {
 }
 
 func (s *server) pin(_ context.Context, r pinRequest) (none, error) {
-	if _, err := s.child(r.PID); err != nil {
+	_, err := s.child(r.PID)
+	if err != nil || runtime.GOMAXPROCS(0) != runtime.NumCPU() { // under a quota no CPU is the host's own
 		return none{}, err
 	}
 	return none{}, machineload.OwnAffinity().Keep(r.PID, r.CPU, r.CPU+1)

@@ -91,7 +91,7 @@ func (p *Process) CPUTime(ctx context.Context) (time.Duration, error) {
 	return readCPUTime.call(ctx, p.host, p.PID)
 }
 
-// Pin confines the process to one of its host's CPUs, which are numbered from 0. It has no effect outside Linux.
+// Pin confines the process to one of its host's CPUs, which are numbered from 0. It has no effect outside Linux, or under a CPU quota.
 func (p *Process) Pin(ctx context.Context, cpu int) error {
 	_, err := pinProcess.call(ctx, p.host, pinRequest{p.PID, cpu})
 	return err

@@ -12,7 +12,7 @@ import (
 // that CPU's caches, while a large cluster spans all CPUs. No deployment has that advantage, and it is worth up to 8 points. So each sample
 // deals the nodes of both sides onto the CPUs at random: any two nodes are then as likely to share one.
 
-// leastDealt is the number of nodes per CPU from which they are dealt. Among fewer, one more on a CPU would make the loads uneven.
+// leastDealt is the least number of nodes that a CPU is dealt. Among fewer, one more on a CPU would make the loads uneven.
 const leastDealt = 6
 
 // dealCPUs returns a CPU for the node on each of some hosts, or -1 for one whose machine is not crowded.
@@ -24,17 +24,18 @@ func dealCPUs(r *rand.Rand, hosts []*agent.Host) []int {
 	cpus := make([]int, len(hosts))
 	for _, nodes := range byMachine {
 		for place, i := range nodes {
-			cpus[i] = place % hosts[i].CPUs
-			if len(nodes) < leastDealt*hosts[i].CPUs {
-				cpus[i] = -1
+			cpus[i] = -1
+			if used := min(hosts[i].CPUs, len(nodes)/leastDealt); used > 1 && len(nodes) > hosts[i].CPUs {
+				cpus[i] = place % used
 			}
 		}
 	}
 	return cpus
 }
 
-// deal pins the nodes of crowded machines to random CPUs.
-func (f fleet) deal(ctx context.Context, r *rand.Rand) error {
+// deal pins the nodes of crowded machines to random CPUs. It ignores errors: a sandbox may forbid that, and the sample reports a node that
+// has died.
+func (f fleet) deal(ctx context.Context, r *rand.Rand) {
 	var hosts []*agent.Host
 	var processes []*agent.Process
 	for _, b := range f {
@@ -43,7 +44,7 @@ func (f fleet) deal(ctx context.Context, r *rand.Rand) error {
 		}
 	}
 	cpus := dealCPUs(r, hosts)
-	return parallel.Do(len(cpus), func(i int) error {
+	_ = parallel.Do(len(cpus), func(i int) error {
 		if cpus[i] < 0 {
 			return nil
 		}

@@ -11,7 +11,7 @@ import (
 )
 
 func TestNeighboursShareACPUNoMoreOftenThanOthers(t *testing.T) {
-	crowded, large := &agent.Host{Facts: agent.Facts{Machine: "a", CPUs: 2}}, &agent.Host{Facts: agent.Facts{Machine: "b", CPUs: 8}}
+	crowded, large := &agent.Host{Facts: agent.Facts{Machine: "a", CPUs: 2}}, &agent.Host{Facts: agent.Facts{Machine: "b", CPUs: 24}}
 	hosts := append(slices.Repeat([]*agent.Host{crowded}, 24), slices.Repeat([]*agent.Host{large}, 24)...)
 	const deals = 1000
 	r, withFirst := rand.New(rand.NewPCG(1, 0)), make([]int, 24)
@@ -27,5 +27,12 @@ func TestNeighboursShareACPUNoMoreOftenThanOthers(t *testing.T) {
 	}
 	for _, shared := range withFirst[1:] {
 		require.InDelta(t, 11.0/23, float64(shared)/deals, 0.06)
+	}
+}
+
+func TestEachDealtCPUGetsSeveralNodes(t *testing.T) {
+	for _, c := range []struct{ nodes, cpus, last int }{{24, 8, 3}, {24, 16, 3}, {101, 8, 7}, {8, 2, -1}, {24, 1, -1}} {
+		hosts := slices.Repeat([]*agent.Host{{Facts: agent.Facts{CPUs: c.cpus}}}, c.nodes)
+		require.Equal(t, c.last, slices.Max(dealCPUs(rand.New(rand.NewPCG(1, 0)), hosts)), "%+v", c)
 	}
 }

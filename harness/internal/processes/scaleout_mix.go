@@ -78,9 +78,7 @@ func (c *comparison) takeSamples(ctx context.Context, all fleet, runs []*caseRun
 		}
 		for _, r := range due {
 			c.Progress(fmt.Sprintf("%s, sample %d", r.name, len(r.samples)+1))
-			if err := all.deal(ctx, c.random); err != nil {
-				return err
-			}
+			all.deal(ctx, c.random)
 			if err := r.addSample(ctx, all); err != nil {
 				return err
 			}

@@ -146,7 +146,7 @@ func (v *validation) diagnoseByAccount(x *row, measured *results.Row) diagnosis 
 		one.Evidence = append(one.Evidence, fmt.Sprintf("--latency adds %v to each round trip", v.options.layout.Latency))
 	}
 	isUsual := slices.Contains([]accounting.Kind{accounting.KindCPU, accounting.KindOtherPrograms, accounting.KindNone}, b.Kind)
-	if b.Kind == accounting.KindNetwork && b.Gain > 0 && b.Gain < leastFaultGain { // the other nodes are short of CPUs
+	if b.Kind == accounting.KindNetwork && b.Limit != "" && b.Gain < leastFaultGain { // the other nodes are short of CPUs
 		isUsual = true
 	}
 	return diagnosis{cause: one.Cause, evidence: one.Evidence, recommendations: []recommendation{one}, isFault: !isUsual || b.IsHotNode()}

@@ -201,7 +201,7 @@ const leastSaturation, leastRate = 0.7, 0.9
 // isWaiting reports whether the cluster of a case has left CPU time unused that its reference has used.
 func isWaiting(r *results.Row) bool {
 	isBelow := func(unit string, least float64) bool { return len(r.Values(unit)) > 0 && r.Median(unit) < least }
-	return isBelow(SaturationUnit, leastSaturation) || (isBelow(RateUnit, leastRate) && !isBelow(MeanEfficiencyUnit, leastRate))
+	return isBelow(SaturationUnit, leastSaturation) || (isBelow(RateUnit, leastRate) && isBelow(SaturationUnit, leastRate))
 }
 
 // amendScaleOut withdraws any verdict but a miss unless all sizes were measured, at full load and on disks.

@@ -47,7 +47,7 @@ func TestEachCaseAndSizeIsJudged(t *testing.T) {
 	}{
 		{ScaleOutCase{HashedTables, Tenants, Transfers}, 12, scalingFigures(0.89, 1, 0, 0), "scaling-linear"},
 		{ScaleOutCase{DefaultTables, RandomKeys, Reads}, 50, scalingFigures(1, 0.89, 0, 0), "scaling-mean"},
-		{ScaleOutCase{HashedTables, RandomKeys, Updates}, 6, scalingFigures(1, 1, 0.11, 0), "scaling-loss"},
+		{ScaleOutCase{HashedTables, RandomKeys, Updates}, 25, scalingFigures(1, 1, 0.11, 0), "scaling-loss"},
 		{ScaleOutCase{DefaultTables, Tenants, Updates}, 25, scalingFigures(1, 1, 0, 0.21), "scaling-variance"},
 		{ScaleOutCase{DefaultTables, Tenants, Reads}, 50, scalingFigures(0.9, 0.9, 0, 0), ""},
 		{ScaleOutCase{HashedTables, RawRandomKeys, Reads}, 50, scalingFigures(0.5, 0.5, 0.5, 0.5), ""},
@@ -112,7 +112,7 @@ func TestUnfinishedScalingDoesNotPass(t *testing.T) {
 // A cluster whose commits wait for a timer would be as efficient as its reference.
 func TestWaitingClusterDoesNotPass(t *testing.T) {
 	for saturation, status := range map[string]int{
-		"0.5": cli.StatusMissing, "0.8": cli.StatusOK, "0.8 rate-efficiency 0.8": cli.StatusMissing, "0.95 rate-efficiency 0.95": cli.StatusOK,
+		"0.5": cli.StatusMissing, "0.8": cli.StatusOK, "0.8 rate-efficiency 0.8": cli.StatusMissing, "0.89 rate-efficiency 0.98": cli.StatusOK,
 	} {
 		f := newFakeCluster()
 		f.scaleOut = map[string][]string{ScaleOutCase{HashedTables, Tenants, Updates}.Name(12): {scalingFigures(1, 1, 0, 0) + " " + saturation + " saturation"}}

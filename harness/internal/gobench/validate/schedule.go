@@ -23,8 +23,8 @@ const (
 	operationWork = 300 * time.Microsecond
 )
 
-// shortDuration keeps a standard run short. It is the default there for a timed case without a baseline, and for SQL without --hosts.
-const shortDuration = 12 * time.Second
+// These keep a standard run short. They are the defaults there for SQL without --hosts, and for a timed case without a baseline.
+const shortDuration, unjudgedDuration = 18 * time.Second, 12 * time.Second
 
 // tightFactor multiplies the samples of transactions and queries in a standard run. They are short, and close to their limits on a small
 // machine. The confidence interval of six samples reaches to the worst one, so one slow second would take the verdict away.
@@ -43,7 +43,7 @@ func (v *validation) schedule() (steps []step) {
 				last = append(last, base.lasting(plan.brief))
 			case timed:
 				if !hasBaseline(b) && v.options.mode == benchmode.Standard && v.options.duration == 0 {
-					repeated = append(repeated, base.lasting(shortDuration/time.Duration(plan.samples)))
+					repeated = append(repeated, base.lasting(unjudgedDuration/time.Duration(plan.samples)))
 					break
 				}
 				repeated = append(repeated, base.lasting(plan.duration/time.Duration(plan.samples)))

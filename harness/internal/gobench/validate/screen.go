@@ -51,13 +51,13 @@ func (r *record) writeScreen(c *cli.Console, page string) {
 	}
 	if b := r.Bottleneck; b != nil {
 		wrap(c.Out, "tightest: ", b.Summary+" "+b.Cause)
-	}
-	if len(r.Recommendations) > 0 && r.Status == cli.StatusMiss {
-		for _, fact := range r.Recommendations[0].Evidence {
-			if strings.HasPrefix(fact, accounting.ProfileLabel) { // it names the layer, which may be below that of the row
+		for _, fact := range b.Evidence {
+			if r.Status == cli.StatusMiss && strings.HasPrefix(fact, accounting.ProfileLabel) { // it names the layer, which may be below that of the row
 				wrap(c.Out, "", fact)
 			}
 		}
+	}
+	if len(r.Recommendations) > 0 && r.Status == cli.StatusMiss {
 		wrap(c.Out, "next step: ", r.Recommendations[0].Action)
 	}
 	fmt.Fprintln(c.Out, "report:", page)
