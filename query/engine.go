@@ -151,7 +151,8 @@ func New(n *cluster.Node, c *txn.Client, o Options) (*Engine, error) {
 		o.Defects = new(sqlstate.Defects)
 	}
 	e := &Engine{readCommitted: o.ReadCommitted, started: time.Now(), runner: &runner.Runner{
-		Node: n, Client: c, Defects: o.Defects, Buckets: o.Buckets, Maintained: o.Tended,
+		Started: time.Now(),
+		Node:    n, Client: c, Defects: o.Defects, Buckets: o.Buckets, Maintained: o.Tended,
 		Memory: exec.NewMemory(o.MemoryBytes), MemoryBytes: o.MemoryBytes, StatementBytes: o.StatementBytes,
 		ChangeBytes: rowwriter.DefaultChangeBytes, SortBytes: bulk.SortBytesOf(o.MemoryBytes),
 		Disk: &exec.Disk{FS: o.FS, Dir: o.TempDir},

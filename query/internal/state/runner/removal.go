@@ -29,7 +29,12 @@ func (r *Runner) HasRecentView() bool {
 	if view.Removed(r.Node.ID()) {
 		return false
 	}
-	return r.IsSingleNode() || (age >= 0 && age <= maxViewAge)
+	if age < 0 && !r.IsSingleNode() {
+		// No heartbeat is confirmed yet, but the meta group has accepted this start of the node. That may have been a little before Started.
+		self, ok := view.Node(r.Node.ID())
+		return ok && self.Epoch == r.Node.Epoch() && time.Since(r.Started) <= maxViewAge/2
+	}
+	return r.IsSingleNode() || age <= maxViewAge
 }
 
 // NoteRemovals looks for newly removed nodes in the node's view, and returns when it first saw the latest removal. Regular calls keep a

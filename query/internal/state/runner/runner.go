@@ -3,6 +3,7 @@ package runner
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -17,6 +18,8 @@ import (
 type Runner struct {
 	Node   *cluster.Node
 	Client *txn.Client
+	// Started is a moment soon after the start of Node.
+	Started time.Time
 	// Defects receives the panics of statements.
 	Defects *sqlstate.Defects
 	// Buckets is the default number of buckets of a table, each in a shard of its own. 0: new tables share shards.
