@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gofrs/flock"
+
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
@@ -162,6 +164,11 @@ func (v *validation) validate(ctx context.Context) (*record, error) {
 	if err := v.prepare(ctx); err != nil {
 		return nil, err
 	}
+	unlock, err := v.lockOut()
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
 	if v.options.runsSuites() {
 		if err := v.buildSuites(ctx); err != nil {
 			return nil, err
@@ -233,7 +240,25 @@ func (v *validation) checkOut() error {
 	if err := errors.Join(wholefile.CheckOwnDir(v.path(artifactsDir)), wholefile.CheckOwnDir(v.path(artifactsDir+partialEnd))); err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
+	if _, err := os.Stat(filepath.Dir(v.options.json.Path)); err != nil {
+		return fmt.Errorf("--json: %w", err)
+	}
 	return wholefile.CheckDirectory("--out", v.out, map[string]wholefile.Kind{resultsFile: wholefile.BenchmarkText, pageFile: wholefile.Page, recordFile: wholefile.ReportJSON})
+}
+
+// lockOut refuses an --out that another run writes to. Each would remove the other's files.
+func (v *validation) lockOut() (unlock func(), _ error) {
+	lock := flock.New(v.path(resultsFile + ".lock"))
+	switch isMine, err := lock.TryLock(); {
+	case err != nil:
+		return nil, fmt.Errorf("--out: %w", err)
+	case !isMine:
+		return nil, fmt.Errorf("--out %s: another validation is running in it: expected another directory", v.options.out)
+	}
+	return func() {
+		_ = lock.Close() // first, for Windows
+		v.remove(lock.Path())
+	}, nil
 }
 
 // othersShare returns the share of the CPU time that other programs take in the next half second.

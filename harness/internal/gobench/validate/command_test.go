@@ -163,6 +163,7 @@ func TestBadInputCostsNoBuild(t *testing.T) {
 		"without separators":            {"--queries", "5,000"},
 		"such as 60s":                   {"--duration", "60"},
 		"such as 1MB":                   {"--data-size", "much"},
+		"--json: ":                      {"--json=" + filepath.Join(quick, "gone", "a.json")},
 		"--against: gone.txt":           {"--against", "gone.txt"},
 		"expected --mode quick":         {"--against", quick},
 		"expected none with addresses":  {"--nodes", "3", "127.0.0.1:1"},
@@ -187,7 +188,7 @@ func TestChangeSinceAnEarlierRun(t *testing.T) {
 	require.Equal(t, 0, o.status, o.stderr)
 	require.Regexp(t, `(?m)^consensus commands +mean latency .* pass +\+100 %\n +throughput .* pass +-50 %$`, o.stdout)
 	require.Regexp(t, `(?m)^transactions .*\n +throughput .* pass +~ \+0 %$`, o.stdout)
-	require.Regexp(t, `(?m)^scaling to 50 nodes +efficiency .* \+0\.0 points$`, o.stdout)
+	require.Regexp(t, `(?m)^scaling to 50 nodes +efficiency .* ~ \+0\.0 points$`, o.stdout)
 	require.Contains(t, old.file(t, pageFile), "since the earlier run: -50 %")
 
 	o = (&fakeMachine{}).validate(t.Context(), t, "--against", old.dir, "--nodes", "5", "--clients", "7")
@@ -196,6 +197,20 @@ func TestChangeSinceAnEarlierRun(t *testing.T) {
 	require.Contains(t, o.record(t).Against.Caution, "another --data-size")
 	o = (&fakeMachine{values: only("Queries", "1e6 avg-ns 9000 ops/s 0.5 other-cpu")}).validate(t.Context(), t, "--against", old.dir)
 	require.Contains(t, o.record(t).Against.Caution, "kept the machine busy")
+}
+
+func TestSecondRunInADirectoryIsRefused(t *testing.T) {
+	dir, isRefused := t.TempDir(), false
+	m := &fakeMachine{values: func(string) string {
+		if !isRefused {
+			second := (&fakeMachine{}).validate(t.Context(), t, "--out", dir)
+			isRefused = second.status == 2 && strings.Contains(second.stderr, "another validation is running")
+		}
+		return ""
+	}}
+	require.Zero(t, m.validate(t.Context(), t, "--out", dir).status)
+	require.True(t, isRefused)
+	require.Zero(t, (&fakeMachine{}).validate(t.Context(), t, "--out", dir).status, "the lock has ended")
 }
 
 func TestInterruptKeepsEarlierResults(t *testing.T) {

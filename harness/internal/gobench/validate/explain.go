@@ -62,6 +62,8 @@ func (v *validation) explain(r *record, set *results.Set) {
 		d, state := diagnoses[x], "misses its baseline"
 		if x.Unit == "ops/s" && x.Change.hasLost() && x.Verdict == baseline.Miss {
 			state = "has regressed"
+		} else if x.Verdict == undecided {
+			state = "is undecided"
 		} else if x == tightest[0] && x.Verdict != baseline.Miss {
 			state = "has the least headroom"
 		}

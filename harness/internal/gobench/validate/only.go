@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 )
 
-const rowGroupsUsage = "end-to-end of all modes but long-running, scaling of the quick or standard mode, overload and size of the stress mode, or leaks, age and idle of the long-running mode"
+const rowGroupsUsage = "end-to-end (not long-running), scaling (quick, standard), overload, size (--mode stress), leaks, age, idle (--mode long-running)"
 
 func (o *options) addOnly(text string) error {
 	for word := range strings.SplitSeq(text, ",") {

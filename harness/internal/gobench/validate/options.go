@@ -63,7 +63,7 @@ type parameter struct {
 func (o *options) parameters() []parameter {
 	return []parameter{
 		{"mode", "PHANTOM_MODE", "`mode`: quick, standard, stress or long-running; default: standard", o.setMode},
-		{"nodes", "PHANTOM_NODES", "`number` of nodes, 3 to 50; default: 20, and with --hosts one on each, or three on a single one", count(&o.nodes, 3, LargestCluster)},
+		{"nodes", "PHANTOM_NODES", "`number` of nodes, 3 to 50; default: 20, and with --hosts one on each, or three on a single one; the scaling takes at least 6", count(&o.nodes, 3, LargestCluster)},
 		{"clients", "PHANTOM_CLIENTS", "`number` of concurrent clients; default: 20, and 256 under stress", count(&o.clients, 1, 100_000)},
 		{"transactions", "PHANTOM_TRANSACTIONS", "`number` of transactions in a sample; default: 5000, and 50000 under stress", count(&o.transactions, 1, 1e9)},
 		{"queries", "PHANTOM_QUERIES", "`number` of queries in a sample; default: 5000, and 50000 under stress", count(&o.queries, 1, 1e9)},

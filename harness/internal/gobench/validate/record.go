@@ -92,7 +92,7 @@ func (v *validation) conclude(took time.Duration) (*record, error) {
 	}
 	r.isPartial = len(v.options.only) > 0 || v.options.isDeployed()
 	if !v.options.isDeployed() && !v.options.layout.Hosts.HasRemote() {
-		r.cpus = runtime.GOMAXPROCS(0)
+		r.cpus = min(runtime.GOMAXPROCS(0), runtime.NumCPU())
 	}
 	if len(set.Samples) > 0 {
 		r.Machine = set.Samples[0].Machine.String()

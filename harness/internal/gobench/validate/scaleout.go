@@ -229,7 +229,7 @@ func (v *validation) amendScaleOut(f *baseline.Finding, set *results.Set) {
 // diagnoseScaleOut tells one busy node from a cost that all nodes have. at is the worst case of the row.
 func diagnoseScaleOut(x *row, at *results.Row) diagnosis {
 	c, nodes := caseOf(at.Samples[0])
-	d := diagnosis{cause: fmt.Sprintf("With %d nodes, %s take %.2f times the reference's CPU time, and %.3g calls instead of %.3g. The busiest node has %.2f times the mean.",
+	d := diagnosis{cause: fmt.Sprintf("With %d nodes, %s take %.2f times the reference's CPU time, with %.3g calls against its %.3g. The busiest node has %.2f times the mean.",
 		nodes, c, 1/at.Median(MeanEfficiencyUnit), at.Median(CallsUnit), at.Median(ReferenceCallsUnit), at.Median("load-max"))}
 	if changes := at.Median(LeaderChangesUnit); changes > 0 {
 		d.cause += fmt.Sprintf(" Leaders changed %s.", textfmt.Plural(int(changes), "time"))

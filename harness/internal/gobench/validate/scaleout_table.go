@@ -67,12 +67,12 @@ func (all scaleOutLines) describeRaw() string {
 	if figures == nil {
 		return ""
 	}
-	return "Random keys, against three nodes that have a third of them: " + strings.Join(figures, ", ") + "."
+	return "Random keys, unequal remote share (not judged): " + strings.Join(figures, ", ") + "."
 }
 
 // scaleOutColumns are the values of the table. The counts are per operation.
 var scaleOutColumns = []struct{ title, unit, format string }{
-	{"all", MeanEfficiencyUnit, "share"}, {"busiest", EfficiencyUnit, "share"}, {"self: all", OwnMeanEfficiencyUnit, "share"}, {"busiest", OwnEfficiencyUnit, "share"},
+	{"all", MeanEfficiencyUnit, "share"}, {"busiest", EfficiencyUnit, "share"}, {"self: all", OwnMeanEfficiencyUnit, "share"}, {"self: busiest", OwnEfficiencyUnit, "share"},
 	{"variance", "load-cv", "share"}, {"CPU time", "cpu-ns/op", "ns"}, {"calls", CallsUnit, "1"}, {"commands", CommandsUnit, "1"}, {"syncs", "fsyncs/op", "1"},
 }
 
@@ -96,5 +96,7 @@ func (all scaleOutLines) writeTable(c *cli.Console) {
 		t.Add(cells...)
 	}
 	t.Write(c, c.Out)
-	fmt.Fprint(c.Out, "\"self\" compares one half of the reference with the other. CPU time and counts are per operation.\n\n")
+	fmt.Fprint(c.Out, "A case is a kind of table, an operation, and the rows that clients use. Raw cases are not judged.\n"+
+		"The reference is as many processes in clusters of three, and \"self\" compares its two halves.\n"+
+		"CPU time and counts are per operation.\n\n")
 }
