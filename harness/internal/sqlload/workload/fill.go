@@ -14,6 +14,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlmark"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
+	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 )
 
@@ -93,7 +94,11 @@ func (f *Filler) Fill(ctx context.Context) error {
 		return err
 	}
 	for _, t := range f.Tables {
-		if err := f.fillTable(ctx, t); err != nil {
+		err := f.fillTable(ctx, t)
+		for try := 1; try < maxFillTries && dbserver.IsConflict(err); try++ { // a starved server may abort a COPY, which then has no effect
+			err = f.fillTable(ctx, t)
+		}
+		if err != nil {
 			return fmt.Errorf("table %s: %w", t.Name, err)
 		}
 	}
@@ -266,6 +271,8 @@ func (f *Filler) fillTable(ctx context.Context, t Table) error {
 	}
 	return err
 }
+
+const maxFillTries = 3
 
 var errCopied = errors.New("the copy has ended")
 

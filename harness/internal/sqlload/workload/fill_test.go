@@ -41,6 +41,19 @@ func newFiller(t *testing.T, conn *pgconn.PgConn, name string, stop int) *worklo
 	return &workload.Filler{Workload: w, Conn: conn, Client: client, Scale: 1}
 }
 
+func TestFillRepeatsAnAbortedCopy(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
+	ctx, conn := t.Context(), connect(t)
+	require.Error(t, newFiller(t, conn, "shop", 20).Fill(ctx), "it leaves the second table empty")
+	query(t, conn, `create sequence tries;
+		create function abort() returns trigger language plpgsql as $$ begin if nextval('tries') <= 5 then raise serialization_failure; end if; return null; end $$;
+		create trigger abort after insert on shop_b execute function abort()`)
+	require.ErrorContains(t, newFiller(t, conn, "shop", 0).Fill(ctx), "40001", "three tries")
+	require.NoError(t, newFiller(t, conn, "shop", 0).Fill(ctx), "the sixth try")
+	require.Len(t, query(t, conn, "select from shop_b"), 3)
+}
+
 func TestFillResumesAndDropLeavesNothing(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
