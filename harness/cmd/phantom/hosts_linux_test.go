@@ -197,7 +197,7 @@ func TestValidateOnLocalAgents(t *testing.T) {
 	slowtest.MarkLong(t)
 	dir, out := fakeHosts(t), t.TempDir()
 	const flags = "--hosts local --generators local,local --latency 1ms --mode quick --nodes 3 --duration 1s"
-	screen, errs, _ := phantom(t, clitest.NoGo, append([]string{"validate", "--out", out}, strings.Fields(flags)...)...)
+	screen, errs, _ := phantom(t, clitest.NoGo, append(strings.Fields("validate "+flags), "--out", out)...)
 	require.Len(t, measuredRow.FindAllString(screen, -1), 11, screen+errs)
 	require.NotContains(t, screen, "failed")
 	_, errs, status := phantom(t, clitest.NoGo, "check", filepath.Join(out, "results.txt"), "--baselines", "../../../testdata/baselines")

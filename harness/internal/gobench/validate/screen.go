@@ -57,7 +57,7 @@ func (r *record) writeScreen(c *cli.Console, page string) {
 			}
 		}
 	}
-	if len(r.Recommendations) > 0 && r.Status == cli.StatusMiss {
+	if len(r.Recommendations) > 0 && r.Status == cli.StatusMiss && r.Recommendations[0].Subject == r.tightest.Subject {
 		wrap(c.Out, "next step: ", r.Recommendations[0].Action)
 	}
 	fmt.Fprintln(c.Out, "report:", page)
