@@ -339,7 +339,7 @@ func (g *groupTable) addSpilledDistinct() error {
 		if in.spilled == nil {
 			continue
 		}
-		if err := in.spilled.finish(); err != nil {
+		if err := g.finishPartitions(in.spilled); err != nil {
 			return err
 		}
 		for todo := in.spilled.nonEmpty(1); len(todo) > 0; {
@@ -349,7 +349,7 @@ func (g *groupTable) addSpilledDistinct() error {
 				return err
 			}
 			if in.spilled != nil {
-				if err := in.spilled.finish(); err != nil {
+				if err := g.finishPartitions(in.spilled); err != nil {
 					return err
 				}
 				todo = append(todo, in.spilled.nonEmpty(p.depth+1)...)

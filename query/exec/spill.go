@@ -204,6 +204,12 @@ func (s *spiller) newPartitions(l *layout, times int) *hashPartitions {
 	return d
 }
 
+// finishPartitions finishes partitions, and releases the memory of their blocks. It is for an operator that goes on to make further ones.
+func (s *spiller) finishPartitions(d *hashPartitions) error {
+	s.setReserved(max(s.used-int64(hashFanout*s.blockBytes()), 0))
+	return d.finish()
+}
+
 // add appends each of the given rows of b to the partition that its hash selects. hashes are in the order of rows.
 func (d *hashPartitions) add(b *batch.Batch, rows []int32, hashes []uint64) error {
 	for n, i := range rows {
