@@ -32,28 +32,19 @@ func (w *world) checkLiveness(ctx context.Context, check string, except *machine
 	var all sync.WaitGroup
 	for _, l := range list {
 		all.Go(func() {
-			// The members take turns, because they would conflict. One is not late for having waited while others committed. The commit
-			// of the first still counts, since it may have waited for the recovery.
-			queued, isFirst := time.Duration(0), true
-			for _, m := range w.members() {
-				if m == except || w.result.Failed {
-					continue
+			for _, m := range w.members() { // one after the other, because they would conflict
+				if m != except && !w.result.Failed {
+					w.retryUntil(ctx, deadline, check, m, l, l.touch)
 				}
-				took := w.retryUntil(ctx, func() time.Time { return deadline().Add(queued) }, check, m, l, l.touch)
-				if !isFirst {
-					queued += took
-				}
-				isFirst = false
 			}
 		})
 	}
 	all.Wait()
 }
 
-// retryUntil calls try with a new client of a member until it succeeds, and returns how long that call took. The check fails at the deadline.
-func (w *world) retryUntil(ctx context.Context, deadline func() time.Time, check string, m *machine, l workload, try func(context.Context, *client) error) time.Duration {
+// retryUntil calls try with a new client of a member until it succeeds. The check fails at the deadline.
+func (w *world) retryUntil(ctx context.Context, deadline func() time.Time, check string, m *machine, l workload, try func(context.Context, *client) error) {
 	for err := errDead; m.member; time.Sleep(100 * time.Millisecond) {
-		began := time.Now()
 		if p := m.process; p != nil {
 			c := connect(p, 0, nil)
 			err = try(ctx, c)
@@ -63,13 +54,12 @@ func (w *world) retryUntil(ctx context.Context, deadline func() time.Time, check
 		}
 		if late := time.Since(deadline()); late > 0 {
 			w.fail(check, "%v, %v after the limit: %v", m, late, err)
-			break
+			return
 		}
 		if err == nil {
-			return time.Since(began)
+			return
 		}
 	}
-	return 0
 }
 
 // checkRecovery checks the invariants of the workloads on each node, and that the cluster cleans up.
