@@ -28,11 +28,11 @@ type change struct {
 // alpha is the significance level, as in benchstat.
 const alpha = 0.05
 
-// String formats the change. A tilde marks one that may be noise, which no test excludes for a share.
+// String formats the change. A tilde marks one that may be noise.
 func (c *change) String() string {
 	switch {
 	case c.Points != nil:
-		return fmt.Sprintf("~ %+.1f points", 100**c.Points)
+		return fmt.Sprintf("%+.1f points", 100**c.Points)
 	case c.P != nil && *c.P < alpha:
 		return fmt.Sprintf("%+.0f %%", 100**c.Share)
 	}

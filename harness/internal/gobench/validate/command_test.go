@@ -188,7 +188,7 @@ func TestChangeSinceAnEarlierRun(t *testing.T) {
 	require.Equal(t, 0, o.status, o.stderr)
 	require.Regexp(t, `(?m)^consensus commands +mean latency .* pass +\+100 %\n +throughput .* pass +-50 %$`, o.stdout)
 	require.Regexp(t, `(?m)^transactions .*\n +throughput .* pass +~ \+0 %$`, o.stdout)
-	require.Regexp(t, `(?m)^scaling to 50 nodes +efficiency .* ~ \+0\.0 points$`, o.stdout)
+	require.Regexp(t, `(?m)^scaling to 50 nodes +efficiency .* pass +\+0\.0 points$`, o.stdout)
 	require.Contains(t, old.file(t, pageFile), "since the earlier run: -50 %")
 
 	o = (&fakeMachine{}).validate(t.Context(), t, "--against", old.dir, "--nodes", "5", "--clients", "7")
