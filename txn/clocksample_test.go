@@ -91,8 +91,9 @@ func TestSparseSampleAllowsForDrift(t *testing.T) {
 			}
 			return sum
 		}
-		time.Sleep(3 * time.Second)                      // until the nodes have met
-		const seconds, drift = 10, 40 * time.Microsecond // more would be a step
+		time.Sleep(3 * time.Second) // until the nodes have met
+		// Comparisons are a little over a second apart, so two changes can fall between them. Together they must not count as a step.
+		const seconds, drift = 10, 20 * time.Microsecond
 		before := readings()
 		for i := range time.Duration(seconds) {
 			c.set(1, -drift*(i+1))
