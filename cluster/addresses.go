@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
@@ -35,7 +34,7 @@ func (n *Node) resolveAddress(id consensus.NodeID) (string, error) {
 	n.view.mu.Lock()
 	c, known := n.view.addresses[id]
 	n.view.mu.Unlock()
-	if node, ok := atomicptr.Load(&n.view.state).Node(id); ok && node.Address != "" && node.Epoch >= c.epoch {
+	if node, ok := n.view.state.Load().Node(id); ok && node.Address != "" && node.Epoch >= c.epoch {
 		return node.Address, nil
 	}
 	if known {
@@ -52,7 +51,7 @@ const serviceAddress = "cluster.here"
 func (n *Node) announceAddress() {
 	announcement := append(binary.AppendUvarint(nil, n.host.Epoch()), n.address...)
 	for delay := 10 * time.Millisecond; n.ctx.Err() == nil; delay = min(2*delay, time.Second) {
-		for _, other := range atomicptr.Load(&n.view.state).Nodes() {
+		for _, other := range n.view.state.Load().Nodes() {
 			if other.ID == n.id.Node || other.Address == "" {
 				continue
 			}
@@ -80,7 +79,7 @@ func (n *Node) serveAddress(_ context.Context, from consensus.NodeID, req []byte
 	if k <= 0 || len(req) == k || len(req)-k > meta.MaxAddressBytes {
 		return nil, fmt.Errorf("cluster: %s: malformed request of %d bytes", serviceAddress, len(req))
 	}
-	s := atomicptr.Load(&n.view.state)
+	s := n.view.state.Load()
 	// A removed node is answered too, so that it learns of its removal.
 	if _, ok := s.Node(from); !ok && !s.Removed(from) {
 		return nil, fmt.Errorf("cluster: %s: node %d is unknown", serviceAddress, from)
@@ -107,7 +106,7 @@ func (n *Node) findMovedNodes() {
 			if err != nil || cluster != n.id.Cluster || id == n.id.Node {
 				continue
 			}
-			known, ok := atomicptr.Load(&n.view.state).Node(id)
+			known, ok := n.view.state.Load().Node(id)
 			if !ok { // the stored view is older than that node, and may have no other one
 				n.view.recordAddress(id, knownAddress{address: addr})
 				continue
@@ -137,7 +136,7 @@ func (n *Node) answersAt(id consensus.NodeID, addr string) bool {
 // checkAddressIsFree returns an error if another member answers at this node's address, as after a copied configuration. A member that
 // only had the address earlier is no obstacle: nodes may restart at each other's addresses.
 func (n *Node) checkAddressIsFree() error {
-	s := atomicptr.Load(&n.view.state)
+	s := n.view.state.Load()
 	if _, isKnown := s.Node(n.id.Node); !isKnown && !n.isFounder() { // a new node has no stored view
 		ctx, cancel := context.WithTimeout(n.ctx, attemptTimeout)
 		defer cancel()

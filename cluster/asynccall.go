@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
@@ -33,7 +32,7 @@ func (n *Node) CallSpanAsync(service string, span meta.Span, body []byte, done f
 	switch to := n.chooseTarget(route, 0); {
 	case to == n.id.Node:
 		n.serveAsync(to, service, route.Shard, span, body, done)
-	case atomicptr.Load(&n.view.state).Format < meta.FormatPiggyback:
+	case n.view.state.Load().Format < meta.FormatPiggyback:
 		n.callInBackground(service, span, body, done)
 	default:
 		n.carrier.Start(to, service, encodeRequest(route.Shard, span, body), func(b []byte) {

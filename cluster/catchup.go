@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
@@ -39,7 +38,7 @@ func (n *Node) CatchUp(ctx context.Context) error {
 // unreplacedShard returns a shard whose lost replica on this node can still be replaced, or 0. It checks all shards that lack a
 // voter and may get one here, because the lost replica may be removed already.
 func (n *Node) unreplacedShard() meta.ShardID {
-	s := atomicptr.Load(&n.view.state)
+	s := n.view.state.Load()
 	self, ok := s.Node(n.id.Node)
 	if !ok || len(n.lost.Replicas) == 0 {
 		return 0
@@ -71,7 +70,7 @@ func (n *Node) hasWorkingReplica(g consensus.GroupID) bool {
 	if st, err := n.host.Status(g); err != nil || st.Err != nil {
 		return false
 	}
-	sh, ok := atomicptr.Load(&n.view.state).Shard(meta.ShardID(g))
+	sh, ok := n.view.state.Load().Shard(meta.ShardID(g))
 	if !ok {
 		return false
 	}

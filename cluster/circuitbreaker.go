@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
@@ -39,7 +38,7 @@ const maxNodesMonitoringAll = 8
 
 // circuitBreakers has one circuitBreaker for each node that this one has called lately.
 type circuitBreakers struct {
-	all   hiddenMap   // consensus.NodeID to *circuitBreaker
+	all   sync.Map    // consensus.NodeID to *circuitBreaker
 	large atomic.Bool // the cluster has more than maxNodesMonitoringAll nodes
 	view  *meta.State // of the last noteViewChange
 	// patience is only for updateBreakers.
@@ -133,7 +132,7 @@ func (n *Node) callDirectly(ctx context.Context, to consensus.NodeID, service st
 	c := n.breaker(to)
 	generation, ok := c.calls.begin()
 	if !ok { // no update would end the call
-		mapIn(n.breakers.all).CompareAndDelete(to, c)
+		n.breakers.all.CompareAndDelete(to, c)
 		return n.callDirectly(ctx, to, service, req)
 	}
 	defer c.calls.end(generation)
@@ -161,14 +160,14 @@ func (n *Node) callDirectly(ctx context.Context, to consensus.NodeID, service st
 
 // breaker returns the circuitBreaker of a node, and creates it at first use.
 func (n *Node) breaker(id consensus.NodeID) *circuitBreaker {
-	if v, ok := mapIn(n.breakers.all).Load(id); ok {
+	if v, ok := n.breakers.all.Load(id); ok {
 		return v.(*circuitBreaker)
 	}
 	c := new(circuitBreaker)
 	_, late, silent := n.host.Silence(id)
 	c.late.Store(late || n.isSuspected(id))
 	c.silent.Store(silent)
-	v, _ := mapIn(n.breakers.all).LoadOrStore(id, c)
+	v, _ := n.breakers.all.LoadOrStore(id, c)
 	return v.(*circuitBreaker)
 }
 
@@ -182,7 +181,7 @@ func (n *Node) isSuspected(id consensus.NodeID) bool {
 	if !n.breakers.large.Load() {
 		return false
 	}
-	node, ok := atomicptr.Load(&n.view.state).Node(id)
+	node, ok := n.view.state.Load().Node(id)
 	return ok && (node.Condition == meta.Suspect || node.Condition == meta.Dead) && !n.host.HearsFrom(id)
 }
 
@@ -192,7 +191,7 @@ func (n *Node) updateBreakers(now time.Time) {
 	n.noteViewChange()
 	isLarge, patience := n.breakers.large.Load(), &n.breakers.patience
 	patience.decay(now)
-	for id, v := range mapIn(n.breakers.all).Range {
+	for id, v := range n.breakers.all.Range {
 		id, c := id.(consensus.NodeID), v.(*circuitBreaker)
 		used, doubted, slow := c.used.Swap(false), c.doubted.Swap(false), c.calls.age()
 		if used || c.lastUsed.IsZero() {
@@ -220,7 +219,7 @@ func (n *Node) updateBreakers(now time.Time) {
 // noteViewChange notes the size of the cluster. In a large one it starts to monitor the nodes that are no longer live, so that
 // the first request to one of them does not have to wait for its silence.
 func (n *Node) noteViewChange() {
-	s, before := atomicptr.Load(&n.view.state), n.breakers.view
+	s, before := n.view.state.Load(), n.breakers.view
 	if s == before {
 		return
 	}
@@ -269,7 +268,7 @@ func (n *Node) updateBreaker(id consensus.NodeID, c *circuitBreaker, used bool) 
 		b.Break(id)
 	}
 	switch {
-	case silent && !was && !atomicptr.Load(&n.view.state).Removed(id):
+	case silent && !was && !n.view.state.Load().Removed(id):
 		n.logger.Warn("cluster: peer is unreachable; requests to it fail until its heartbeats resume", "peer", uint64(id), "for", quiet)
 	case was && !silent && n.host.HearsFrom(id): // the silence also ends when the Host stops monitoring the node
 		n.logger.Info("cluster: peer is reachable again", "peer", uint64(id))
@@ -279,6 +278,6 @@ func (n *Node) updateBreaker(id consensus.NodeID, c *circuitBreaker, used bool) 
 // retireBreaker removes a closed breaker without calls, so that an update does not visit every node that was ever called.
 func (n *Node) retireBreaker(id consensus.NodeID, c *circuitBreaker) {
 	if c.lastNeeded.IsZero() && !c.silent.Load() && c.calls.retire() {
-		mapIn(n.breakers.all).CompareAndDelete(id, c)
+		n.breakers.all.CompareAndDelete(id, c)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/placement"
 	"github.com/phantomdb/phantomdb/consensus"
@@ -38,7 +37,7 @@ func (n *Node) CreateShard(ctx context.Context, spec ShardSpec) (meta.ShardID, e
 		return 0, fmt.Errorf("cluster: create shard %v: %w: the cluster has not recorded this node's start yet: %w", spec.Span, consensus.ErrRejected, err)
 	}
 	if spec.Want == 0 {
-		spec.Want = replicasOfNewShard(atomicptr.Load(&n.view.state))
+		spec.Want = replicasOfNewShard(n.view.state.Load())
 	}
 	if spec.Request == 0 {
 		spec.Request = rand.Uint64() | 1

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/placement"
 	"github.com/phantomdb/phantomdb/cluster/shard"
@@ -70,7 +69,7 @@ func (n *Node) ChangeTerm() bool {
 // ReconcileReplicas matches the node's replicas to its view.
 func (n *Node) ReconcileReplicas() {
 	r := replicaReconciler{n: n, pending: map[meta.ShardID]bool{}}
-	r.reconcile(atomicptr.Load(&n.view.state))
+	r.reconcile(n.view.state.Load())
 }
 
 // ProposeControl proposes a Control to a shard that this node leads.
@@ -111,7 +110,7 @@ func (w *TCP) OpenTransports() int {
 func (n *Node) LearnRoute(h *shard.Header) bool { return n.routeCache.recordHeader(h) }
 
 // HasAllLoads reports whether this node, as the leader of the meta group, has the loads of all live nodes.
-func (n *Node) HasAllLoads() bool { return n.monitor.loads.isComplete(atomicptr.Load(&n.view.state)) }
+func (n *Node) HasAllLoads() bool { return n.monitor.loads.isComplete(n.view.state.Load()) }
 
 // ChangeMember takes a step of a move, without a move.
 func (n *Node) ChangeMember(ctx context.Context, id meta.ShardID, kind consensus.ChangeKind, m consensus.Member) error {
@@ -124,7 +123,7 @@ func (n *Node) CampaignForNewShard(g consensus.GroupID) { n.campaignForNewShard(
 
 // HasBreaker reports whether the node has a circuit breaker for another one.
 func (n *Node) HasBreaker(id consensus.NodeID) bool {
-	_, ok := mapIn(n.breakers.all).Load(id)
+	_, ok := n.breakers.all.Load(id)
 	return ok
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
@@ -23,11 +22,11 @@ type Health struct {
 
 // OnHealth makes the node call add for each Status, so that the layers above it can report their problems. It replaces an earlier
 // function, and must not block.
-func (n *Node) OnHealth(add func(*Health)) { atomicptr.Store(&n.addHealth, &add) }
+func (n *Node) OnHealth(add func(*Health)) { n.addHealth.Store(&add) }
 
 // Health returns the health of this node.
 func (n *Node) Health() (h Health) {
-	for _, other := range atomicptr.Load(&n.view.state).Nodes() {
+	for _, other := range n.view.state.Load().Nodes() {
 		if _, _, silent := n.host.Silence(other.ID); silent && other.Condition != meta.Dead {
 			h.Unreachable = append(h.Unreachable, other.ID)
 		}
@@ -35,7 +34,7 @@ func (n *Node) Health() (h Health) {
 	if n.isSlow() {
 		h.Problems = append(h.Problems, describeSlowness(n.host.CommitLatency()))
 	}
-	if add := atomicptr.Load(&n.addHealth); add != nil {
+	if add := n.addHealth.Load(); add != nil {
 		(*add)(&h)
 	}
 	return h
@@ -43,7 +42,7 @@ func (n *Node) Health() (h Health) {
 
 // isSlow reports whether this node is much slower than another one that it hears from.
 func (n *Node) isSlow() bool {
-	state, l := atomicptr.Load(&n.view.state), n.host.CommitLatency()
+	state, l := n.view.state.Load(), n.host.CommitLatency()
 	self, ok := state.Node(n.id.Node)
 	return slices.ContainsFunc(state.Nodes(), func(other *meta.Node) bool {
 		// A node in a distant region is meant to be far away.

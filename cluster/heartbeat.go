@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/codec"
@@ -234,7 +233,7 @@ func (n *Node) sendHeartbeat(ctx context.Context, to consensus.NodeID, beat hear
 		n.metaLeader.Store(uint64(to))
 		n.view.recordLatestChange(reply.changed)
 		n.view.cancelStalledWatch(reply.changed)
-		if reply.status == heartbeatConfirmed && atomicptr.Load(&n.view.state).Index >= reply.changed {
+		if reply.status == heartbeatConfirmed && n.view.state.Load().Index >= reply.changed {
 			n.view.confirm(began)
 			confirmedBy = to
 		}

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
@@ -51,7 +50,7 @@ type heartbeatPacer struct {
 
 // nextHeartbeat returns the heartbeat for the node that leads the meta group, without loads, and false if it can wait.
 func (n *Node) nextHeartbeat(to consensus.NodeID, now time.Time) (heartbeat, bool) {
-	p, state := &n.pacer, atomicptr.Load(&n.view.state)
+	p, state := &n.pacer, n.view.state.Load()
 	beat := heartbeat{epoch: n.host.Epoch(), pause: n.heartbeatPause(state)}
 	if beat.pause == 0 {
 		return beat, true
@@ -111,7 +110,7 @@ func (n *Node) ConfirmView(ctx context.Context, maxAge time.Duration) {
 		_, age := n.View()
 		return age >= 0 && age <= maxAge
 	}
-	pause := n.heartbeatPause(atomicptr.Load(&n.view.state))
+	pause := n.heartbeatPause(n.view.state.Load())
 	if pause == 0 || isRecent() || n.host.Stats().Stalled { // a stalled node must not appear live
 		return
 	}

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
@@ -102,7 +101,7 @@ func (n *Node) joinAt(ctx context.Context, addr string) (identity, error) {
 		return identity{}, err
 	}
 	n.view.recordAddress(member, knownAddress{address: addr})
-	return identity{Request: n.id.Request, Cluster: cluster, Node: consensus.NodeID(answer.ID), Format: atomicptr.Load(&n.view.state).Format}, nil
+	return identity{Request: n.id.Request, Cluster: cluster, Node: consensus.NodeID(answer.ID), Format: n.view.state.Load().Format}, nil
 }
 
 // requestJoin sends a Join, or a Rejoin if the node lost its folder, and copies the member's view.
@@ -138,7 +137,7 @@ func (n *Node) requestJoin(ctx context.Context, tr transport.Transport, cluster 
 	if err == nil && former != 0 {
 		n.logger.Warn("cluster: rejoining with an empty data directory; the replicas of this node will be rebuilt", "node", uint64(former))
 		sometimes("node rejoins with an empty disk")
-		n.lost = newLostFolder(atomicptr.Load(&n.view.state), former)
+		n.lost = newLostFolder(n.view.state.Load(), former)
 		err = n.lost.write(n.o.FS, n.o.Dir) // before the identity, which allows the node to start
 	}
 	return a, err
@@ -175,6 +174,6 @@ func (n *Node) serveJoin(ctx context.Context, _ consensus.NodeID, req []byte) ([
 	}
 	answer := a.Append(nil)
 	b := append(binary.AppendUvarint(nil, uint64(len(answer))), answer...)
-	d := atomicptr.Load(&n.view.state).Whole()
+	d := n.view.state.Load().Whole()
 	return d.Append(b), nil
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/internal/loadsplit"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 )
@@ -22,7 +21,7 @@ type SplitRules interface {
 
 // SplitByLoad makes the cluster split and merge shards by their load, once its format is 3. All nodes must call it with
 // the same rules. The load is that of the transactions that are passed to SampleTransaction.
-func (n *Node) SplitByLoad(rules SplitRules) { atomicptr.Store(&n.splitRules, &rules) }
+func (n *Node) SplitByLoad(rules SplitRules) { n.splitRules.Store(&rules) }
 
 // reshapeTimeout bounds one split or merge. A merge may have to move replicas first.
 const reshapeTimeout = 2 * time.Minute
@@ -50,7 +49,7 @@ func (n *Node) splitAndMergeByLoad() {
 	options := loadsplit.Options{Window: n.o.LoadWindow, Rate: n.o.SplitRate, MergeBytes: n.o.MaxMergeBytes}
 	var s *loadSplitter
 	for sleep(n.ctx, options.Window); n.ctx.Err() == nil; sleep(n.ctx, options.Window) {
-		rules := atomicptr.Load(&n.splitRules)
+		rules := n.splitRules.Load()
 		m, ok := n.metaMachine()
 		if rules == nil || !ok || !n.leadsMetaGroup() || m.State().Admits(new(meta.SplitJournal)).Err() != nil {
 			s = nil
@@ -200,7 +199,7 @@ func (s *loadSplitter) mergeAt(key string) error {
 
 // findMiddle returns the key that halves a shard that this node leads, and nil if there is none.
 func (n *Node) findMiddle(ctx context.Context, id meta.ShardID) ([]byte, error) {
-	rules := atomicptr.Load(&n.splitRules)
+	rules := n.splitRules.Load()
 	// A store may only know the size of what it has flushed.
 	if rules == nil || n.flushReplica(ctx, id).Status == nil {
 		return nil, fmt.Errorf("node %d cannot measure shard %d now", n.id.Node, id)

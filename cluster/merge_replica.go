@@ -18,7 +18,7 @@ func (n *Node) removeMergedReplica(g consensus.GroupID) bool {
 		n.logger.Warn("cluster: cannot remove the replica of a merged shard; retrying", "shard", uint64(g), "err", err)
 		return false
 	}
-	mapIn(n.machines).Delete(meta.ShardID(g)) // or thawExpired would find it frozen for ever
+	n.machines.Delete(meta.ShardID(g)) // or thawExpired would find it frozen for ever
 	return true
 }
 

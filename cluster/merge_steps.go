@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
@@ -18,7 +17,7 @@ import (
 // shard is thawed.
 func (r *rebalancer) nextMergeStep(ctx context.Context, m *meta.Move, left shardReply) moveStep {
 	leftHeader := left.Header
-	state := atomicptr.Load(&r.n.view.state)
+	state := r.n.view.state.Load()
 	_, ok := state.Shard(m.Other)
 	switch {
 	case !ok, leftHeader.Carried >= m.ID: // done; the meta group has recorded that or soon will

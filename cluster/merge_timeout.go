@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
@@ -36,7 +35,7 @@ func (n *Node) abandonExpiredMerges() {
 func (n *Node) thawExpired(since map[uint64]time.Time) {
 	freezing := map[uint64]bool{}
 	var frozen []meta.ShardID
-	for _, m := range mapIn(n.machines).Range {
+	for _, m := range n.machines.Range {
 		if h := m.(*shard.Machine).Header(); h != nil && h.Frozen != 0 {
 			frozen = append(frozen, h.Shard)
 		}
@@ -75,7 +74,7 @@ func (n *Node) mayStillMerge(frozen *shard.Header, frozenFor time.Duration) bool
 	if left, err := n.Replica(frozen.Into); err == nil && left.Header().Over >= frozen.By && left.Header().Carried < frozen.By {
 		return false
 	}
-	sh, ok := atomicptr.Load(&n.view.state).Shard(frozen.Shard)
+	sh, ok := n.view.state.Load().Shard(frozen.Shard)
 	return !ok || !slices.ContainsFunc(sh.Members, func(m meta.Member) bool {
 		_, _, silent := n.host.Silence(m.Node)
 		return silent
@@ -102,7 +101,7 @@ func (n *Node) thawShard(r *Replica) error {
 // isMergeAbandoned reports whether the meta group has ended the merge that froze a shard, and kept the shard. The left
 // neighbour was fenced then. Its header no longer shows that once it has been split or merged.
 func (n *Node) isMergeAbandoned(frozen *shard.Header) bool {
-	s := atomicptr.Load(&n.view.state)
+	s := n.view.state.Load()
 	sh, ok := s.Shard(frozen.Shard)
 	if !ok || sh.Generation < frozen.Generation {
 		return false // merged, or the view may predate the move
@@ -114,7 +113,7 @@ func (n *Node) isMergeAbandoned(frozen *shard.Header) bool {
 // fenceMerge makes sure that the left neighbour of a frozen shard never subsumes it. It returns false and no error if the
 // neighbour may have done so, which the meta group will then record.
 func (n *Node) fenceMerge(ctx context.Context, frozen *shard.Header) (bool, error) {
-	if atomicptr.Load(&n.view.state).Merged(frozen.Into) {
+	if n.view.state.Load().Merged(frozen.Into) {
 		return n.isMergeAbandoned(frozen), nil
 	}
 	reply, err := n.requestLeader(ctx, shardRequest{Shard: frozen.Into})

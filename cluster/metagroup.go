@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
@@ -51,7 +50,7 @@ func (n *Node) metaGroupTarget(i int) (consensus.NodeID, bool) {
 
 // metaGroupCandidate is metaGroupTarget without regard to who leads.
 func (n *Node) metaGroupCandidate(i int) (consensus.NodeID, bool) {
-	state := atomicptr.Load(&n.view.state)
+	state := n.view.state.Load()
 	sh, ok := state.Shard(meta.MetaShard)
 	_, noReplica := n.host.Machine(metaGroup)
 	var members, others []consensus.NodeID

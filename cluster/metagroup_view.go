@@ -11,7 +11,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/account"
@@ -23,7 +22,7 @@ type clusterView struct {
 	fs  vfs.FS
 	dir string
 
-	state       atomicptr.Pointer[meta.State]
+	state       atomic.Pointer[meta.State]
 	confirmedAt atomic.Int64 // when the state was last known to be the latest, in nanoseconds since origin; 0 if never
 	origin      time.Time    // before any confirmation; its monotonic reading keeps steps of the wall clock out of the age
 
@@ -41,7 +40,7 @@ func (v *clusterView) init(fs vfs.FS, dir string) {
 	v.fs, v.dir, v.changed, v.addresses = fs, dir, make(chan struct{}), map[consensus.NodeID]knownAddress{}
 	v.awaited = make(chan struct{}, 1)
 	v.origin = time.Now().Add(-time.Nanosecond)
-	atomicptr.Store(&v.state, new(meta.State))
+	v.state.Store(new(meta.State))
 }
 
 const viewFileName = "cluster.book"
@@ -70,7 +69,7 @@ func (v *clusterView) load() error {
 
 // save stores the view, so that the node finds the others after a restart.
 func (v *clusterView) save() error {
-	d := atomicptr.Load(&v.state).Whole()
+	d := v.state.Load().Whole()
 	return folder.ReplaceFile(v.fs, v.dir, viewFileName, d.Append(nil))
 }
 
@@ -87,7 +86,7 @@ func (v *clusterView) confirm(at time.Time) {
 // isCurrent reports whether the State of the local replica of the meta group is at least as late as
 // the view and the latest reported change. A replica may be cut off or still empty.
 func (v *clusterView) isCurrent(s *meta.State) bool {
-	return s.Index >= atomicptr.Load(&v.state).Index && s.Index >= v.latestChange.Load()
+	return s.Index >= v.state.Load().Index && s.Index >= v.latestChange.Load()
 }
 
 // recordLatestChange raises latestChange to changed, the index of a change that the leader reported.
@@ -107,11 +106,11 @@ func (v *clusterView) cancelStalledWatch(changed uint64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	switch {
-	case atomicptr.Load(&v.state).Index >= changed:
+	case v.state.Load().Index >= changed:
 		v.missingChange = 0
 	case v.missingChange == 0:
 		v.missingChange = changed
-	case atomicptr.Load(&v.state).Index < v.missingChange && v.cancelWatch != nil:
+	case v.state.Load().Index < v.missingChange && v.cancelWatch != nil:
 		v.cancelWatch()
 		v.missingChange = 0
 	}
@@ -130,10 +129,10 @@ func (v *clusterView) endWatch() {
 func (v *clusterView) advance(s *meta.State) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if s.Index < atomicptr.Load(&v.state).Index {
+	if s.Index < v.state.Load().Index {
 		return
 	}
-	atomicptr.Store(&v.state, s)
+	v.state.Store(s)
 	close(v.changed)
 	v.changed = make(chan struct{})
 }
@@ -149,7 +148,7 @@ func (v *clusterView) applyDelta(d meta.Delta) error {
 
 // stateAfter returns the state after a delta, or nil if it is not later than the current one.
 func (v *clusterView) stateAfter(d meta.Delta) (*meta.State, error) {
-	from := atomicptr.Load(&v.state)
+	from := v.state.Load()
 	if d.Index < from.Index || d.Empty() && d.Index == from.Index {
 		return nil, nil
 	}
@@ -175,7 +174,7 @@ func (v *clusterView) nextChange() <-chan struct{} {
 // known to be the latest. The age is negative if it never was.
 func (n *Node) View() (s *meta.State, age time.Duration) {
 	at := n.view.confirmedAt.Load() // read first: the state may be later than its age says, but not earlier
-	s = atomicptr.Load(&n.view.state)
+	s = n.view.state.Load()
 	if at == 0 {
 		return s, -1
 	}
@@ -183,13 +182,13 @@ func (n *Node) View() (s *meta.State, age time.Duration) {
 }
 
 // Format returns the cluster's format in the node's View. Unlike View it reads no clock.
-func (n *Node) Format() uint64 { return atomicptr.Load(&n.view.state).Format }
+func (n *Node) Format() uint64 { return n.view.state.Load().Format }
 
 // Await waits until this node's view satisfies ok, and returns that State. It fails if ctx ends or the node closes first.
 func (n *Node) Await(ctx context.Context, ok func(*meta.State) bool) (*meta.State, error) {
 	for {
 		changed := n.view.nextChange()
-		if s := atomicptr.Load(&n.view.state); ok(s) {
+		if s := n.view.state.Load(); ok(s) {
 			return s, nil
 		}
 		n.view.hurry()
@@ -208,7 +207,7 @@ func (n *Node) Await(ctx context.Context, ok func(*meta.State) bool) (*meta.Stat
 // advanceView replaces the node's view. A new format is first stored in the identity, so that an
 // older program refuses to start from the folder once the new format is in use.
 func (n *Node) advanceView(s *meta.State) error {
-	old := atomicptr.Load(&n.view.state).Format
+	old := n.view.state.Load().Format
 	if err := n.updateIdentity(func(id *identity) { id.Format = max(id.Format, s.Format) }); err != nil {
 		return err
 	}

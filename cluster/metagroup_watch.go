@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
@@ -50,17 +49,17 @@ func (n *Node) followMetaGroup() {
 		} else {
 			err, isRemote = watch.next(n), true
 		}
-		if atomicptr.Load(&n.view.state).Removed(n.id.Node) {
+		if n.view.state.Load().Removed(n.id.Node) {
 			n.saveView() // so that the next start fails at once
 			n.fail(n.removedError())
 			return
 		}
-		if n.isSuperseded(atomicptr.Load(&n.view.state)) {
+		if n.isSuperseded(n.view.state.Load()) {
 			n.failSuperseded()
 			return
 		}
 		// The reply to a heartbeat says so too, but the link to the leader may be broken.
-		if isDeclaredDead(atomicptr.Load(&n.view.state), n.id.Node, n.host.Epoch()) {
+		if isDeclaredDead(n.view.state.Load(), n.id.Node, n.host.Epoch()) {
 			n.failDead()
 			return
 		}
@@ -70,7 +69,7 @@ func (n *Node) followMetaGroup() {
 		}
 		// After a restart the node finds the meta group by the stored addresses, also if it has lost its own replica meanwhile.
 		// Other changes can wait: otherwise each join would cost every node a copy of the state, and a sync.
-		s := atomicptr.Load(&n.view.state)
+		s := n.view.state.Load()
 		if s.Index != stored.Index && (time.Since(saved) > time.Second || !locatesMetaGroup(stored, s)) {
 			saved, stored = time.Now(), s
 			n.saveView()
@@ -136,7 +135,7 @@ func (n *Node) saveView() {
 // followLocalReplica copies the State of the local replica and waits for the next change.
 func (n *Node) followLocalReplica(m *meta.Machine) error {
 	changed := m.Changed()
-	if s := m.State(); s.Index > atomicptr.Load(&n.view.state).Index {
+	if s := m.State(); s.Index > n.view.state.Load().Index {
 		if err := n.advanceView(s); err != nil {
 			return err
 		}
@@ -174,7 +173,7 @@ func (n *Node) followOtherNode(to consensus.NodeID) error {
 	if to == 0 || to == n.id.Node {
 		return errors.New("no other member of the meta group is known")
 	}
-	state, timeout := atomicptr.Load(&n.view.state), watchTimeout
+	state, timeout := n.view.state.Load(), watchTimeout
 	req := binary.AppendUvarint(nil, state.Index)
 	if n.pacer.confirmedBy.Load() != 0 && n.heartbeatPause(state) > 0 {
 		req, timeout = append(req, longWatch), longWatchTimeout
@@ -221,7 +220,7 @@ func (n *Node) serveWatch(ctx context.Context, _ consensus.NodeID, req []byte) (
 	for began := time.Now(); ; {
 		m, ok := n.metaMachine()
 		if !ok || m.State().Index < since {
-			d := atomicptr.Load(&n.view.state).Whole()
+			d := n.view.state.Load().Whole()
 			if d.Index <= since {
 				return nil, fmt.Errorf("cluster: %s: node %d has no replica of the meta group", serviceWatch, n.id.Node)
 			}

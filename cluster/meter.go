@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/consensus/codec"
 )
@@ -37,7 +36,7 @@ func (c Cost) Minus(d Cost) Cost {
 type Meter struct {
 	parent                                        context.Context //nolint:containedctx // see meterContext
 	roundTrips, retries, lockWaits, lockWaitNanos atomic.Int64
-	account                                       atomicptr.Pointer[account.Meter]
+	account                                       atomic.Pointer[account.Meter]
 }
 
 // A meterContext is a Meter as context.WithValue for meterKey, which so needs no allocation.
@@ -54,7 +53,7 @@ func (c *meterContext) Value(key any) any {
 		return (*Meter)(c)
 	}
 	if key == (account.Key{}) {
-		if m := atomicptr.Load(&c.account); m != nil {
+		if m := c.account.Load(); m != nil {
 			return m
 		}
 	}
@@ -69,7 +68,7 @@ func (m *Meter) Attach(ctx context.Context) context.Context {
 
 // SetAccount makes the context of Attach have an account.Meter too, or none for nil. A further context would slow down all work, also that
 // which is not metered.
-func (m *Meter) SetAccount(a *account.Meter) { atomicptr.Store(&m.account, a) }
+func (m *Meter) SetAccount(a *account.Meter) { m.account.Store(a) }
 
 // MeterOf returns the innermost meter of a context, or nil.
 func MeterOf(ctx context.Context) *Meter {

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 )
@@ -83,7 +82,7 @@ func (n *Node) AdmitsAnyPeer() bool {
 // checkAlone returns an error if the node refuses all peers, and its cluster has others. It would wait for them for ever.
 func (n *Node) checkAlone() error {
 	w, isTCP := n.o.Wire.(*TCP)
-	if nodes := atomicptr.Load(&n.view.state).Nodes(); isTCP && w.Options.Alone && len(nodes) > 1 {
+	if nodes := n.view.state.Load().Nodes(); isTCP && w.Options.Alone && len(nodes) > 1 {
 		return fmt.Errorf("cluster: node %d is one of %d nodes, which need certificates if clients need passwords: "+
 			"run phantom cert authority --replaces %s, and see docs/operating/security.md", n.id.Node, len(nodes), n.o.Dir)
 	}

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/internal/piggyback"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
@@ -76,7 +75,7 @@ func (n *Node) startUp(ctx context.Context) error {
 	if err := n.view.load(); err != nil {
 		n.logger.Warn("cluster: cannot read the stored cluster state; fetching it from other nodes", "err", err)
 	}
-	if atomicptr.Load(&n.view.state).Removed(n.id.Node) {
+	if n.view.state.Load().Removed(n.id.Node) {
 		return n.removedError()
 	}
 	if err := n.checkAlone(); err != nil {
@@ -171,7 +170,7 @@ func (n *Node) startHost() (err error) {
 	o.MinEpoch = n.lost.Epoch + 1
 	o.Machine, o.Events, o.Format = n.newStateMachine, n.handleHostEvent, meta.Format
 	o.Frames, o.Admit = &n.logMarks, n.checkFolderIsCurrent
-	o.HealthChecks = func() bool { return atomicptr.Load(&n.view.state).Format >= meta.FormatHealthChecks }
+	o.HealthChecks = func() bool { return n.view.state.Load().Format >= meta.FormatHealthChecks }
 	n.host, err = consensus.New(o)
 	if errors.Is(err, meta.ErrEpoch) || errors.Is(err, meta.ErrRemoved) {
 		return err // of checkFolderIsCurrent, which names the node
@@ -197,7 +196,7 @@ func (n *Node) newStateMachine(g consensus.GroupID) (consensus.StateMachine, err
 		Shard: id, Store: store, Neighbour: n.localMachine,
 		Fork: func(child meta.ShardID, f *consensus.Fork, release func()) { n.forkReplica(id, child, f, release) },
 	})
-	mapIn(n.machines).Store(id, m)
+	n.machines.Store(id, m)
 	return m, nil
 }
 

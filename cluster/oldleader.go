@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
@@ -33,7 +32,7 @@ const (
 
 // isLeaselessOldLeader reports whether err is the rejection by a leader of an old release that has no lease.
 func (n *Node) isLeaselessOldLeader(leader consensus.NodeID, err error) bool {
-	node, ok := atomicptr.Load(&n.view.state).Node(leader)
+	node, ok := n.view.state.Load().Node(leader)
 	return ok && node.Formats.Max <= lastLeaselessFormat && err != nil && strings.HasSuffix(err.Error(), ": no lease: rejected")
 }
 
@@ -42,7 +41,7 @@ func (n *Node) replaceLeader(ctx context.Context, route Route, leader consensus.
 	i := slices.IndexFunc(route.Members, func(m meta.Member) bool { return !m.Learner && m.Node == n.id.Node })
 	if i < 0 {
 		i = slices.IndexFunc(route.Members, func(m meta.Member) bool {
-			node, ok := atomicptr.Load(&n.view.state).Node(m.Node)
+			node, ok := n.view.state.Load().Node(m.Node)
 			return !m.Learner && m.Node != leader && ok && node.Condition == meta.Live
 		})
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
@@ -161,7 +160,7 @@ func (r *rebalancer) requestLeader(ctx context.Context, request shardRequest) (s
 // commit index at the previous poll, which members are live or lost, and whether the new replica is lost
 // or its node is draining.
 func (r *rebalancer) moveState(m *meta.Move, st consensus.Status, committedBefore uint64) replicaMoveState {
-	state := atomicptr.Load(&r.n.view.state)
+	state := r.n.view.state.Load()
 	moveState := replicaMoveState{status: st, committedBefore: committedBefore, attainable: attainableReplicas(state, m.Shard), isLive: func(member consensus.Member) bool {
 		n, ok := state.Node(member.Node)
 		return ok && n.Condition == meta.Live && !r.n.monitor.loads.isStopped(m.Shard, member)

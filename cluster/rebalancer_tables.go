@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/placement"
 )
@@ -44,7 +43,7 @@ type watchedTable struct {
 
 // addTables adds the tables with several shards to the input of a plan, which must have all shards of the state.
 func (w *tableWatch) addTables(n *Node, state *meta.State, p *placement.State) {
-	installed := atomicptr.Load(&n.splitRules)
+	installed := n.splitRules.Load()
 	if installed == nil {
 		return
 	}

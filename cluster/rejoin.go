@@ -10,7 +10,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/folder"
@@ -98,9 +97,9 @@ func (n *Node) failSuperseded() {
 // lostReplicas returns the lost or destroyed replicas that the cluster has not replaced yet.
 func (n *Node) lostReplicas() map[consensus.GroupID]consensus.ReplicaID {
 	list := map[consensus.GroupID]consensus.ReplicaID{}
-	for g, id := range mapIn(n.destroyedReplicas).Range {
+	for g, id := range n.destroyedReplicas.Range {
 		g, id := g.(consensus.GroupID), id.(consensus.ReplicaID)
-		if sh, ok := atomicptr.Load(&n.view.state).Shard(meta.ShardID(g)); ok {
+		if sh, ok := n.view.state.Load().Shard(meta.ShardID(g)); ok {
 			if m, on := sh.On(n.id.Node); on && m.Replica == id {
 				list[g] = id
 			}
@@ -109,7 +108,7 @@ func (n *Node) lostReplicas() map[consensus.GroupID]consensus.ReplicaID {
 	if len(n.lost.Replicas) == 0 {
 		return list
 	}
-	for _, sh := range atomicptr.Load(&n.view.state).Shards() {
+	for _, sh := range n.view.state.Load().Shards() {
 		if m, ok := sh.On(n.id.Node); ok && n.lost.includesReplica(sh, m.Replica) {
 			list[consensus.GroupID(sh.ID)] = m.Replica
 		}

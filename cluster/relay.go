@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/codec"
@@ -41,7 +40,7 @@ const (
 
 // Silence is consensus.Host.Silence for callers of a node: one that they reach through a relay is not silent.
 func (n *Node) Silence(id consensus.NodeID) (silentFor time.Duration, late, silent bool) {
-	if c, ok := mapIn(n.breakers.all).Load(id); ok && c.(*circuitBreaker).relay.Load() != 0 {
+	if c, ok := n.breakers.all.Load(id); ok && c.(*circuitBreaker).relay.Load() != 0 {
 		return 0, false, false
 	}
 	return n.host.Silence(id)
@@ -51,7 +50,7 @@ func (n *Node) Silence(id consensus.NodeID) (silentFor time.Duration, late, sile
 func (n *Node) findRelay(c *circuitBreaker, id consensus.NodeID) {
 	defer c.probing.Store(false)
 	defer sleep(n.ctx, relayProbeInterval)
-	state := atomicptr.Load(&n.view.state)
+	state := n.view.state.Load()
 	target, ok := state.Node(id)
 	others := slices.DeleteFunc(slices.Clone(state.Nodes()), func(o *meta.Node) bool {
 		return o.ID == id || o.ID == n.id.Node || o.Condition != meta.Live || n.isLate(o.ID)
@@ -114,7 +113,7 @@ func (n *Node) serveRelayed(ctx context.Context, _ consensus.NodeID, req []byte)
 	if err != nil {
 		return nil, err
 	}
-	s, ok := mapIn(n.services).Load(service)
+	s, ok := n.services.Load(service)
 	if !ok {
 		return []byte{relayNotSent}, nil
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
@@ -23,7 +22,7 @@ func (n *Node) reconcileReplicas() {
 	r := replicaReconciler{n: n, pending: map[meta.ShardID]bool{}}
 	for n.ctx.Err() == nil {
 		changed := n.view.nextChange()
-		r.reconcile(atomicptr.Load(&n.view.state))
+		r.reconcile(n.view.state.Load())
 		delay := consensus.UntilPulse(reportInterval) // for replicas that splits create
 		if len(r.pending) > 0 {
 			delay = retryDelay
@@ -142,7 +141,7 @@ func (n *Node) createReplica(g consensus.GroupID, id consensus.ReplicaID, init c
 	err := n.host.Create(g, id, init)
 	if exists, ok := errors.AsType[*raftlog.ExistsError](err); ok && exists.Destroyed {
 		// Its move was given up, and the shard has added it all the same. Or the view is outdated, and the report does no harm.
-		mapIn(n.destroyedReplicas).Store(g, id)
+		n.destroyedReplicas.Store(g, id)
 		return true
 	}
 	if err != nil {

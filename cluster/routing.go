@@ -3,7 +3,6 @@ package cluster
 import (
 	"sync"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
@@ -95,7 +94,7 @@ func (n *Node) Locate(key string) (Route, bool) {
 
 // locate is Locate without the guarantee that the Route's Span contains the key.
 func (n *Node) locate(key string) (Route, bool) {
-	s := atomicptr.Load(&n.view.state)
+	s := n.view.state.Load()
 	sh, ok := s.Locate(key)
 	if !ok {
 		return Route{}, false
@@ -138,7 +137,7 @@ func (n *Node) Parts(span meta.Span) []Route {
 		r, ok := n.Locate(from)
 		if !ok {
 			// No shard contains from: continue with the next one.
-			next := atomicptr.Load(&n.view.state).In(meta.Span{Start: from, End: span.End})
+			next := n.view.state.Load().In(meta.Span{Start: from, End: span.End})
 			if len(next) == 0 || next[0].Span.Start <= from {
 				return list
 			}

@@ -23,7 +23,7 @@ func (s *countedService) serve(ctx context.Context, from consensus.NodeID, req [
 // handle registers the handler of a service, for direct calls and relayed ones.
 func (n *Node) handle(service string, h transport.Handler) {
 	s := &countedService{handler: h}
-	mapIn(n.services).Store(service, s)
+	n.services.Store(service, s)
 	n.net.Handle(service, s.serve)
 }
 
@@ -31,7 +31,7 @@ func (n *Node) handle(service string, h transport.Handler) {
 // have travelled with others.
 func (n *Node) ServedCalls() map[string]uint64 {
 	counts := map[string]uint64{}
-	for key, s := range mapIn(n.services).Range {
+	for key, s := range n.services.Range {
 		name := key.(string)
 		for _, prefix := range [...]string{nodeService, shardService, loadedService} {
 			name = strings.TrimPrefix(name, prefix)

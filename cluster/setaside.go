@@ -8,7 +8,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/folder"
 )
 
@@ -62,7 +61,7 @@ func saveMembers(fs vfs.FS, dir string, id identity) error {
 		return fmt.Errorf("cluster: read the addresses of the other nodes: %w", err)
 	}
 	var members []string
-	for _, n := range atomicptr.Load(&v.state).Nodes() {
+	for _, n := range v.state.Load().Nodes() {
 		if n.ID != id.Node && n.Address != "" {
 			members = append(members, n.Address)
 		}

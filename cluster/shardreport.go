@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
@@ -88,7 +87,7 @@ func (n *Node) reportShard(g consensus.GroupID) error {
 	if st.Joint {
 		return errJoint
 	}
-	sh, ok := atomicptr.Load(&n.view.state).Shard(meta.ShardID(g))
+	sh, ok := n.view.state.Load().Shard(meta.ShardID(g))
 	if ok && sh.Version >= st.ConfigIndex && (h == nil || sh.Generation >= h.Generation) {
 		return nil
 	}
@@ -118,7 +117,7 @@ func (n *Node) ensureShardSpan(g consensus.GroupID) (*shard.Header, error) {
 	if h.Generation > 0 || !r.Leads() {
 		return h, nil
 	}
-	sh, ok := atomicptr.Load(&n.view.state).Shard(meta.ShardID(g))
+	sh, ok := n.view.state.Load().Shard(meta.ShardID(g))
 	if !ok || sh.Generation > 0 {
 		return nil, fmt.Errorf("cluster: new shard %d has no span, and the meta group has %v", g, sh)
 	}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
@@ -176,7 +175,7 @@ func (n *Node) flushReplica(ctx context.Context, id meta.ShardID) shardReply {
 
 // requestLeader sends a request to the leader of a shard, wherever it is.
 func (n *Node) requestLeader(ctx context.Context, request shardRequest) (shardReply, error) {
-	sh, ok := atomicptr.Load(&n.view.state).Shard(request.Shard)
+	sh, ok := n.view.state.Load().Shard(request.Shard)
 	if !ok {
 		return shardReply{}, fmt.Errorf("cluster: no shard %d", request.Shard)
 	}

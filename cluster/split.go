@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
@@ -85,7 +84,7 @@ func (r *rebalancer) nextSplitStep(ctx context.Context, m *meta.Move, reply shar
 			Kind: shard.Split, Generation: h.Generation, Move: m.ID, Key: m.Key, Other: m.Other,
 		}}}
 	}
-	if _, ok := atomicptr.Load(&r.n.view.state).Shard(m.Other); !ok {
+	if _, ok := r.n.view.state.Load().Shard(m.Other); !ok {
 		r.propose(newReport(reply))
 		return waitStep("the new shard is recorded")
 	}

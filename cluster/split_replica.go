@@ -59,7 +59,7 @@ func (f *splitReplicas) isPending(id meta.ShardID) bool {
 // localMachine returns the machine of this node's replica of a shard. Unlike Host.Machine it works
 // before the Host runs.
 func (n *Node) localMachine(id meta.ShardID) (*shard.Machine, error) {
-	if m, ok := mapIn(n.machines).Load(id); ok {
+	if m, ok := n.machines.Load(id); ok {
 		return m.(*shard.Machine), nil
 	}
 	return nil, fmt.Errorf("cluster: node %d has no replica of shard %d", n.id.Node, id)

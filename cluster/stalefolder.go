@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
@@ -81,11 +80,11 @@ const lastStartRemoved = "removed"
 // serveLastStart tells a node its last epoch known here and the last known end of its log, or that
 // it was removed.
 func (n *Node) serveLastStart(_ context.Context, from consensus.NodeID, _ []byte) ([]byte, error) {
-	if atomicptr.Load(&n.view.state).Removed(from) {
+	if n.view.state.Load().Removed(from) {
 		return []byte(lastStartRemoved), nil
 	}
 	var epoch uint64
-	if node, ok := atomicptr.Load(&n.view.state).Node(from); ok {
+	if node, ok := n.view.state.Load().Node(from); ok {
 		epoch = node.Epoch
 	}
 	n.logMarks.mu.Lock()
@@ -95,7 +94,7 @@ func (n *Node) serveLastStart(_ context.Context, from consensus.NodeID, _ []byte
 
 // checkNotRunning returns an error if the node already runs from another folder.
 func (n *Node) checkNotRunning(ctx context.Context) error {
-	self, ok := atomicptr.Load(&n.view.state).Node(n.id.Node)
+	self, ok := n.view.state.Load().Node(n.id.Node)
 	if !ok || self.Address == "" {
 		return nil
 	}
@@ -114,7 +113,7 @@ func (n *Node) checkFolderIsCurrent(epoch uint64) error {
 	ctx, cancel := context.WithTimeout(n.ctx, staleCheckTimeout)
 	defer cancel()
 	end := n.logMarks.disk.Durable()
-	nodes := atomicptr.Load(&n.view.state).Nodes()
+	nodes := n.view.state.Load().Nodes()
 	refused := make(chan error, len(nodes))
 	var work sync.WaitGroup
 	for _, other := range nodes {

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
@@ -55,7 +54,7 @@ func (e *UnavailableError) Unwrap() error { return consensus.ErrRejected }
 func (n *Node) checkAvailable(id meta.ShardID, members []meta.Member, waited time.Duration) error {
 	var quiet []time.Duration
 	var all, missing []MissingNode
-	state := atomicptr.Load(&n.view.state)
+	state := n.view.state.Load()
 	for _, m := range members {
 		if m.Learner {
 			continue
@@ -104,7 +103,7 @@ func (n *Node) whileAvailable(ctx context.Context, id meta.ShardID) (context.Con
 
 // checkShardAvailable is checkAvailable for the members in this node's view. It returns nil for an unknown shard.
 func (n *Node) checkShardAvailable(id meta.ShardID) error {
-	if sh, ok := atomicptr.Load(&n.view.state).Shard(id); ok {
+	if sh, ok := n.view.state.Load().Shard(id); ok {
 		return n.checkAvailable(id, sh.Members, 0)
 	}
 	return nil
@@ -112,7 +111,7 @@ func (n *Node) checkShardAvailable(id meta.ShardID) error {
 
 // monitorShard is monitorMembers for the members in this node's view.
 func (n *Node) monitorShard(id meta.ShardID) {
-	if sh, ok := atomicptr.Load(&n.view.state).Shard(id); ok {
+	if sh, ok := n.view.state.Load().Shard(id); ok {
 		n.monitorMembers(sh.Members)
 	}
 }
@@ -129,7 +128,7 @@ func (n *Node) monitorMembers(members []meta.Member) {
 
 // awaitShard is Await for a change that needs a majority of a shard's nodes. It returns an *UnavailableError without one.
 func (n *Node) awaitShard(ctx context.Context, id meta.ShardID, ok func(*meta.State) bool) (*meta.State, error) {
-	if s := atomicptr.Load(&n.view.state); ok(s) {
+	if s := n.view.state.Load(); ok(s) {
 		return s, nil
 	}
 	ctx, cancel := n.whileAvailable(ctx, id)
@@ -142,7 +141,7 @@ func (n *Node) awaitShard(ctx context.Context, id meta.ShardID, ok func(*meta.St
 func (n *Node) Available(key string) error {
 	route, ok := n.Locate(key)
 	if !ok { // creating its shard requires the meta group
-		own, _ := atomicptr.Load(&n.view.state).Shard(meta.MetaShard)
+		own, _ := n.view.state.Load().Shard(meta.MetaShard)
 		if own == nil {
 			return nil
 		}

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 )
@@ -33,9 +32,9 @@ type Host struct {
 	// bucketFilled holds a token after requestTicks.
 	bucketFilled chan struct{}
 
-	replicas     hiddenMap    // GroupID -> *replica
-	destroying   hiddenMap    // GroupID -> struct{}: replica destroyed, machine not yet
-	creating     hiddenMap    // GroupID -> struct{}: Create is running
+	replicas     sync.Map     // GroupID -> *replica
+	destroying   sync.Map     // GroupID -> struct{}: replica destroyed, machine not yet
+	creating     sync.Map     // GroupID -> struct{}: Create is running
 	dead         atomic.Bool  // no input is handled any more
 	stopping     atomic.Bool  // no background work starts any more
 	pendingBytes atomic.Int64 // commands of all groups, queued or in flight
@@ -59,7 +58,6 @@ func New(o Options) (*Host, error) {
 		return nil, err
 	}
 	h := &Host{
-		replicas: newHiddenMap(), destroying: newHiddenMap(), creating: newHiddenMap(),
 		opts: o, pool: o.Pool, log: o.Log, net: o.Net,
 		logger: o.Logger.With("node", uint64(o.Node)),
 	}
@@ -183,9 +181,9 @@ func (h *Host) fail(err error) {
 	if h.dead.Swap(true) {
 		return
 	}
-	atomicptr.Store(&h.stats.fatal, &err)
+	h.stats.fatal.Store(&err)
 	h.logger.Error("consensus: Raft log failed, host stopped; check its disk and restart the node", "err", err)
-	mapIn(h.replicas).Range(func(_, v any) bool {
+	h.replicas.Range(func(_, v any) bool {
 		v.(*replica).failPending(fmt.Errorf("%w: %w", ErrClosed, err), false)
 		return true
 	})
@@ -193,7 +191,7 @@ func (h *Host) fail(err error) {
 
 // Err returns the error that stopped the host, or nil.
 func (h *Host) Err() error {
-	if p := atomicptr.Load(&h.stats.fatal); p != nil {
+	if p := h.stats.fatal.Load(); p != nil {
 		return *p
 	}
 	return nil

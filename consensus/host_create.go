@@ -41,10 +41,10 @@ func (h *Host) Create(g GroupID, id ReplicaID, init Initial) error {
 		return rejected(g, ErrClosed)
 	}
 	defer h.wg.Done()
-	if _, busy := mapIn(h.creating).LoadOrStore(g, struct{}{}); busy {
+	if _, busy := h.creating.LoadOrStore(g, struct{}{}); busy {
 		return rejected(g, errors.New("another Create of the group is in progress"))
 	}
-	defer mapIn(h.creating).Delete(g)
+	defer h.creating.Delete(g)
 	var index, term uint64
 	switch {
 	case init.Fork != nil:
@@ -52,10 +52,10 @@ func (h *Host) Create(g GroupID, id ReplicaID, init Initial) error {
 	case len(init.Voters) > 0:
 		index, term = initialIndex, initialTerm
 	}
-	if _, ok := mapIn(h.replicas).Load(g); ok {
+	if _, ok := h.replicas.Load(g); ok {
 		return rejected(g, errors.New("the node already has a replica of the group"))
 	}
-	if _, busy := mapIn(h.destroying).Load(g); busy {
+	if _, busy := h.destroying.Load(g); busy {
 		return rejected(g, ErrLeaving)
 	}
 	sm, state, err := h.openEmptyMachine(g)
@@ -180,7 +180,7 @@ func (h *Host) openReplica(g GroupID, lg *raftlog.Group, sm StateMachine, state 
 	if err != nil {
 		return nil, errors.Join(err, sm.Close())
 	}
-	mapIn(h.replicas).Store(g, r)
+	h.replicas.Store(g, r)
 	return r, nil
 }
 
@@ -204,7 +204,7 @@ func (h *Host) attachReplica(r *replica) {
 
 // replica returns the node's replica of g.
 func (h *Host) replica(g GroupID) (*replica, error) {
-	if v, ok := mapIn(h.replicas).Load(g); ok {
+	if v, ok := h.replicas.Load(g); ok {
 		return v.(*replica), nil
 	}
 	if h.dead.Load() {

@@ -81,7 +81,7 @@ func (hw *hostWorker) removeReplica(r *replica) {
 	r.halt()
 	delete(hw.replicas, r.group)
 	hw.host.peers.updateRefs(nil, r.config)
-	mapIn(hw.host.replicas).CompareAndDelete(r.group, r)
+	hw.host.replicas.CompareAndDelete(r.group, r)
 }
 
 // send queues m until the end of the pass. It drops m if to is 0, an unknown node.

@@ -7,8 +7,6 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // A Lease guarantees until Until, a time of Clock.Mono, that this node's replica is the only leader
@@ -42,12 +40,12 @@ func (h *Host) Holds(g GroupID) (Lease, bool) {
 // lease implements Lease and, if caughtUp is false, Holds. It wakes a quiesced group whose lease
 // has expired.
 func (h *Host) lease(g GroupID, caughtUp bool) (Lease, bool) {
-	v, ok := mapIn(h.replicas).Load(g)
+	v, ok := h.replicas.Load(g)
 	if !ok {
 		return Lease{}, false
 	}
 	r := v.(*replica)
-	support := atomicptr.Load(&r.leaseSupport)
+	support := r.leaseSupport.Load()
 	if support == nil {
 		return Lease{}, false
 	}
@@ -86,7 +84,7 @@ func (v *supporter) until() time.Duration {
 	if v.peer == nil {
 		return math.MaxInt64 // the leader gives up its lease before it votes for another
 	}
-	if s := atomicptr.Load(&v.peer.supportFrom); s != nil && s.epoch == v.epoch && s.gen == v.gen {
+	if s := v.peer.supportFrom.Load(); s != nil && s.epoch == v.epoch && s.gen == v.gen {
 		return s.until
 	}
 	return 0
@@ -161,7 +159,7 @@ func (r *replica) mustRefuseVote(m *pb.Message) bool {
 
 // endLease gives up the lease for the rest of the term.
 func (r *replica) endLease() {
-	atomicptr.Store(&r.leaseSupport, nil)
+	r.leaseSupport.Store(nil)
 	r.fortification.leaseEndedTerm = r.term
 }
 
@@ -172,10 +170,10 @@ func (r *replica) fortify() {
 	if r.role != raft.StateLeader || !r.leaderReady || r.fortification.leaseEndedTerm == r.term {
 		return
 	}
-	ls := atomicptr.Load(&r.leaseSupport)
+	ls := r.leaseSupport.Load()
 	if ls == nil || !ls.matchesVoters(r.config) {
 		ls = r.newLeaseSupport(ls)
-		atomicptr.Store(&r.leaseSupport, ls)
+		r.leaseSupport.Store(ls)
 	}
 	for _, half := range ls.configs {
 		for i := range half {
@@ -183,7 +181,7 @@ func (r *replica) fortify() {
 			if v.peer == nil {
 				continue
 			}
-			if s := atomicptr.Load(&v.peer.supportFrom); s != nil && (s.epoch != v.epoch || s.gen != v.gen) {
+			if s := v.peer.supportFrom.Load(); s != nil && (s.epoch != v.epoch || s.gen != v.gen) {
 				r.sendControl(v.replica, kindFortify, r.term)
 			}
 		}
@@ -258,7 +256,7 @@ func (r *replica) onFortify(m *controlMessage) {
 // onFortified records a follower's support. It ignores the message unless this replica has a leaseSupport as leader of that
 // term, and the support is for this node's present epoch.
 func (r *replica) onFortified(m *controlMessage) {
-	ls := atomicptr.Load(&r.leaseSupport)
+	ls := r.leaseSupport.Load()
 	if ls == nil || m.uvarint(0) != ls.term || r.role != raft.StateLeader || m.uvarint(3) != r.host.opts.Epoch {
 		return
 	}
@@ -271,7 +269,7 @@ func (r *replica) onFortified(m *controlMessage) {
 			}
 		}
 	}
-	atomicptr.Store(&r.leaseSupport, next)
+	r.leaseSupport.Store(next)
 }
 
 // releaseFollowers tells the followers that this replica no longer leads. They need not wait until

@@ -2,8 +2,6 @@ package consensus
 
 import (
 	"time"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // Options.LogTailBytes truncates a log only while it grows. Options.LogTailTime also frees the tails of groups that have become
@@ -33,9 +31,9 @@ func (o *Options) logExpiryTicks() int {
 // expireLogs truncates the entries that were applied at least Options.LogTailTime ago, and shrinks the store's log if it is quiet.
 func (h *Host) expireLogs() {
 	e, applied := &h.logExpiry, map[*replica][]uint64{}
-	mapIn(h.replicas).Range(func(_, v any) bool {
+	h.replicas.Range(func(_, v any) bool {
 		r := v.(*replica)
-		if atomicptr.Load(&r.failed) != nil {
+		if r.failed.Load() != nil {
 			return true // its machine cannot be flushed, so its log cannot be truncated
 		}
 		history := e.applied[r]

@@ -1,13 +1,14 @@
 package consensus
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"sort"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/tracker"
 
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
 )
 
@@ -146,19 +147,16 @@ func (h *Host) truncateLongestLogs() {
 		bytes, cost int64
 	}
 	var list []victim
-	mapIn(h.replicas).Range(func(_, v any) bool {
+	h.replicas.Range(func(_, v any) bool {
 		r := v.(*replica)
-		if atomicptr.Load(&r.failed) != nil {
+		if r.failed.Load() != nil {
 			return true // its machine cannot be flushed, so its log cannot be truncated
 		}
 		bytes, entries := r.log.Size()
 		list = append(list, victim{r, bytes, bytes + entries*raftlog.IndexBytes})
 		return true
 	})
-	sort.Slice(list, func(i, j int) bool {
-		a, b := list[i], list[j]
-		return a.cost > b.cost || (a.cost == b.cost && a.r.group < b.r.group)
-	})
+	slices.SortFunc(list, func(a, b victim) int { return cmp.Or(cmp.Compare(b.cost, a.cost), cmp.Compare(a.r.group, b.r.group)) })
 	for _, part := range []struct{ keep, saves int64 }{{1, 3}, {0, 1}} {
 		for _, v := range list {
 			if over <= 0 {

@@ -4,8 +4,6 @@ import (
 	"fmt"
 
 	pb "go.etcd.io/raft/v3/raftpb"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // applyInitialConfig gives an empty machine the configuration with which the group was created. The
@@ -67,7 +65,7 @@ func (r *replica) setMachineState(state *machineState) {
 func (r *replica) setConfig(c *config) {
 	r.host.peers.updateRefs(c, r.config)
 	r.config = c
-	atomicptr.Store(&r.publishedConfig, c)
+	r.publishedConfig.Store(c)
 }
 
 // reconcileLog checks the log against the machine at start. If the machine is ahead, the node

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/consensus/codec"
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // MaxHeartbeatPayload bounds the bytes that HeartbeatHooks attach to one node heartbeat.
@@ -158,9 +157,9 @@ func (t *peerTable) recordHeartbeat(p *peer, hb nodeHeartbeat) (effect heartbeat
 	}
 	length := time.Duration(float64(min(uint64(o.LeaseDuration), hb.supportNanos)) * (1 - o.MaxDrift))
 	s := &support{epoch: hb.epoch, gen: hb.ackGen, until: time.Duration(hb.ackSent) + length}
-	if old := atomicptr.Load(&p.supportFrom); old == nil || old.epoch < s.epoch ||
+	if old := p.supportFrom.Load(); old == nil || old.epoch < s.epoch ||
 		old.epoch == s.epoch && (old.gen < s.gen || old.gen == s.gen && old.until < s.until) {
-		atomicptr.Store(&p.supportFrom, s)
+		p.supportFrom.Store(s)
 	}
 	return effect
 }

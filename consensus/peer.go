@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/consensus/account"
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 )
 
@@ -54,7 +53,7 @@ type peer struct {
 	// peerTable.mu.
 	refs atomic.Int32
 	// supportFrom is the support that the peer gives this node.
-	supportFrom     atomicptr.Pointer[support]
+	supportFrom     atomic.Pointer[support]
 	lastUnreachable atomic.Int64 // Clock.Mono at the last Unreachable
 	silentNanos     atomic.Int64 // time since its last heartbeat, without pauses of this process
 	unheardNanos    atomic.Int64 // likewise since it has acknowledged a new heartbeat, and without stalls

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/phantomdb/phantomdb/consensus/account"
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // Propose replicates c in group g and returns the machine's result once this node has applied it.
@@ -186,7 +185,7 @@ func (r *replica) releaseQuota(size int64) {
 
 func (r *replica) notLeaderError() error {
 	lead := ReplicaID(r.leader.Load())
-	return &NotLeaderError{Group: r.group, Leader: lead, Node: atomicptr.Load(&r.publishedConfig).node(lead)}
+	return &NotLeaderError{Group: r.group, Leader: lead, Node: r.publishedConfig.Load().node(lead)}
 }
 
 // finishBatch releases the quota of a batch, and wakes the callers that wait for it. err is nil if it was applied.

@@ -2,12 +2,12 @@ package consensus
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/phantomdb/phantomdb/consensus/account"
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 )
 
@@ -54,7 +54,7 @@ type replicationTimes struct {
 	// meteredUpTo is the index of the leader's last metered batch, 0 if all are applied.
 	meteredUpTo uint64
 	// arrival is that of the first message about a metered batch that the worker has not handled.
-	arrival  atomicptr.Pointer[transport.Arrival]
+	arrival  atomic.Pointer[transport.Arrival]
 	appended transport.Arrival // of the metered entries that the follower is yet to write
 }
 
@@ -63,7 +63,7 @@ func (h *Host) ReceiveAt(from NodeID, msgs []transport.Message, arrival transpor
 	for i := range msgs {
 		if m := &msgs[i]; m.Kind == kindRaft && m.Group != 0 && isAboutMeteredBatch(m.Raft) {
 			if r, err := h.replica(m.Group); err == nil {
-				atomicptr.CompareAndSwap(&r.times.arrival, nil, new(arrival))
+				r.times.arrival.CompareAndSwap(nil, new(arrival))
 			}
 		}
 	}
@@ -76,11 +76,11 @@ func isAboutMeteredBatch(m *pb.Message) bool {
 
 // takeArrival returns when the message that the worker handles has arrived. Without a known arrival that is now.
 func (r *replica) takeArrival(now account.Instant) transport.Arrival {
-	a := atomicptr.Load(&r.times.arrival)
+	a := r.times.arrival.Load()
 	if a == nil {
 		return transport.Arrival{At: now}
 	}
-	atomicptr.Store(&r.times.arrival, nil)
+	r.times.arrival.Store(nil)
 	return *a
 }
 

@@ -3,8 +3,6 @@ package consensus
 import (
 	"fmt"
 	"runtime/debug"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // A proposal passes from its client to the worker, the log's flusher, the worker and the client again. On a node that is not busy each of
@@ -49,7 +47,7 @@ func (r *replica) mayBeDriven() bool {
 func (r *replica) waitsOnlyForLog() bool {
 	pool := &r.worker.pool.opts
 	return r.host.opts.ProposersFlush && !pool.Manual && pool.Charge == nil && !r.host.log.Disk().Inline() &&
-		len(atomicptr.Load(&r.publishedConfig).members) == 1
+		len(r.publishedConfig.Load().members) == 1
 }
 
 // lingerForCommands lets further commands join a batch that is about to be proposed. Without followers that is the only time at which they

@@ -8,8 +8,6 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // maybeQuiesce counts an idle tick of the leader. After QuiesceTicks of them it quiesces the group
@@ -86,7 +84,7 @@ func (r *replica) canQuiesce() bool {
 
 // hasQuorumSupport reports whether a quorum supports this leader.
 func (r *replica) hasQuorumSupport() bool {
-	g := atomicptr.Load(&r.leaseSupport)
+	g := r.leaseSupport.Load()
 	return g != nil && g.until() > r.now()
 }
 
@@ -172,7 +170,7 @@ func (hw *hostWorker) wakeNext() {
 func (t *peerTable) supportBetween(node NodeID, now time.Duration) (given, received bool) {
 	p := t.find(node)
 	_, _, given = p.supportFor(now)
-	s := atomicptr.Load(&p.supportFrom)
+	s := p.supportFrom.Load()
 	return given, s != nil && now < s.until
 }
 

@@ -21,7 +21,7 @@ func (h *Host) Receive(from NodeID, msgs []transport.Message) {
 			continue
 		}
 		var r *replica
-		if v, ok := mapIn(h.replicas).Load(m.Group); ok {
+		if v, ok := h.replicas.Load(m.Group); ok {
 			if rep := v.(*replica); rep.id == m.To {
 				r = rep
 			}

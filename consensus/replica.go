@@ -9,7 +9,6 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
 )
 
@@ -36,14 +35,14 @@ type replica struct {
 	readQueued bool       // guarded by mu; the worker has been told of nextRead
 	stopErr    error      // guarded by mu; why the replica accepts nothing any more
 
-	pendingBytes atomic.Int64                    // commands queued or in flight
-	leading      atomic.Bool                     // accepts proposals
-	standalone   atomic.Int32                    // standalone commands queued or in flight
-	transferring atomic.Bool                     // a transfer of the leadership is in progress
-	quiesced     atomic.Bool                     // the group is quiesced
-	leader       atomic.Uint64                   // ReplicaID of the leader, 0 if unknown
-	leaseSupport atomicptr.Pointer[leaseSupport] // what the lease rests on, nil if there is none
-	failed       atomicptr.Pointer[error]        // why the replica stopped, see fail
+	pendingBytes atomic.Int64                 // commands queued or in flight
+	leading      atomic.Bool                  // accepts proposals
+	standalone   atomic.Int32                 // standalone commands queued or in flight
+	transferring atomic.Bool                  // a transfer of the leadership is in progress
+	quiesced     atomic.Bool                  // the group is quiesced
+	leader       atomic.Uint64                // ReplicaID of the leader, 0 if unknown
+	leaseSupport atomic.Pointer[leaseSupport] // what the lease rests on, nil if there is none
+	failed       atomic.Pointer[error]        // why the replica stopped, see fail
 	applied      atomic.Uint64
 	// machineApplied moves when the machine has applied an entry, before its clients wake; applied
 	// follows on the worker. committed moves before another node can learn of it.
@@ -51,7 +50,7 @@ type replica struct {
 	busyNanos                 atomic.Int64  // time of the timed passes
 	appliedCommands           atomic.Uint64 // number of commands applied
 	// publishedConfig is config, for readers on other goroutines. A config is immutable.
-	publishedConfig atomicptr.Pointer[config]
+	publishedConfig atomic.Pointer[config]
 
 	// Owned by the worker.
 	rn           *raft.RawNode
@@ -182,7 +181,7 @@ func newReplica(h *Host, g GroupID, lg *raftlog.Group, sm StateMachine, state St
 
 // checkRunning returns an error if the replica has stopped.
 func (r *replica) checkRunning() error {
-	switch err := atomicptr.Load(&r.failed); {
+	switch err := r.failed.Load(); {
 	case err != nil:
 		return rejected(r.group, fmt.Errorf("%w: %w", ErrClosed, *err))
 	case r.stopped:

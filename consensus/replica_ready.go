@@ -3,8 +3,6 @@ package consensus
 import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // handleReady handles what Raft has ready: messages, log writes, entries to apply and changes of
@@ -84,7 +82,7 @@ func (r *replica) roleChanged(s *raft.SoftState) {
 // their outcome.
 func (r *replica) stepDown() {
 	r.dropReadAhead()
-	atomicptr.Store(&r.leaseSupport, nil)
+	r.leaseSupport.Store(nil)
 	r.leading.Store(false)
 	r.leaderReady, r.unstable = false, 0
 	r.releaseFollowers()

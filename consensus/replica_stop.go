@@ -5,7 +5,6 @@ import (
 
 	"go.etcd.io/raft/v3"
 
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
 )
 
@@ -13,11 +12,11 @@ import (
 // called when the tombstone is durable. The machine is deleted afterwards. If the replica is already destroyed or closed,
 // done gets ErrNoReplica at once.
 func (r *replica) destroy(done raftlog.Completion) {
-	if r.destroyed || (r.stopped && atomicptr.Load(&r.failed) == nil) {
+	if r.destroyed || (r.stopped && r.failed.Load() == nil) {
 		done.Written(rejected(r.group, ErrNoReplica))
 		return
 	}
-	mapIn(r.host.destroying).Store(r.group, struct{}{})
+	r.host.destroying.Store(r.group, struct{}{})
 	r.hostWorker.removeReplica(r)
 	r.failPending(ErrClosed, true)
 	r.hostWorker.destroying[r] = struct{}{}
@@ -38,7 +37,7 @@ func (r *replica) fail(err error) {
 	err = fmt.Errorf("consensus: group %d: %w", r.group, err)
 	r.host.logger.Error("consensus: replica stopped; fix the cause and restart the node, or replace the replica", "group", uint64(r.group), "err", err)
 	r.host.stats.failures.Add(1)
-	atomicptr.Store(&r.failed, &err)
+	r.failed.Store(&err)
 	r.halt()
 	r.failPending(fmt.Errorf("%w: %w", ErrClosed, err), true)
 }
@@ -166,7 +165,7 @@ func (r *replica) destroyMachine() {
 		// The tombstone is durable; the next Create removes the rest.
 		r.host.logger.Error("consensus: deleting a removed replica's state machine failed; the group's next replica on this node deletes it", "group", uint64(r.group), "err", err)
 	}
-	mapIn(r.host.destroying).Delete(r.group)
+	r.host.destroying.Delete(r.group)
 }
 
 // close stops the replica because the host stops, and fails its pending calls. It returns the functions that close its
@@ -196,7 +195,7 @@ func (r *replica) failPending(why error, onWorker bool) {
 	if reads != nil {
 		reads.finish(rejected(r.group, why))
 	}
-	atomicptr.Store(&r.leaseSupport, nil)
+	r.leaseSupport.Store(nil)
 	r.leading.Store(false)
 	if onWorker {
 		r.failWorkerPending(why)

@@ -3,8 +3,6 @@ package consensus
 import (
 	"sync/atomic"
 	"time"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // hostStats holds the counters of a host.
@@ -12,7 +10,7 @@ type hostStats struct {
 	applied, elections, dropped, refused, overloads, truncations atomic.Uint64
 	blockingReads, readAheads, stalls, payloadsRefused, failures atomic.Uint64
 	snapshotsSent, snapshotsReceived, snapshotBytes, ticks       atomic.Uint64
-	fatal                                                        atomicptr.Pointer[error]
+	fatal                                                        atomic.Pointer[error]
 }
 
 // Stats counts what a host did since it started.
@@ -67,10 +65,10 @@ type Load struct {
 
 // Loads calls visit with the load of each replica of the node, in no particular order.
 func (h *Host) Loads(visit func(GroupID, Load)) {
-	mapIn(h.replicas).Range(func(k, v any) bool {
+	h.replicas.Range(func(k, v any) bool {
 		r := v.(*replica)
 		stopped := ReplicaID(0)
-		if atomicptr.Load(&r.failed) != nil {
+		if r.failed.Load() != nil {
 			stopped = r.id
 		}
 		visit(k.(GroupID), Load{

@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	"go.etcd.io/raft/v3"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // Status is the state of one replica.
@@ -62,7 +60,7 @@ func (h *Host) Status(g GroupID) (Status, error) {
 	var s Status
 	err = rejected(g, ErrClosed)
 	h.runOn(r.worker, func() {
-		if !r.stopped || atomicptr.Load(&r.failed) != nil {
+		if !r.stopped || r.failed.Load() != nil {
 			s, err = r.status(), nil
 		}
 	})
@@ -79,7 +77,7 @@ func (r *replica) status() Status {
 	}
 	m := r.config.membership()
 	s.Voters, s.Learners, s.Joint = m.Voters, m.Learners, m.Joint
-	if err := atomicptr.Load(&r.failed); err != nil {
+	if err := r.failed.Load(); err != nil {
 		s.Role, s.Leader, s.Err = "stopped", 0, *err
 	}
 	s.First, _ = r.log.FirstIndex()
@@ -95,7 +93,7 @@ func (r *replica) status() Status {
 
 // Leader returns the leader of g that this node knows of, or the zero Member.
 func (h *Host) Leader(g GroupID) Member {
-	v, ok := mapIn(h.replicas).Load(g)
+	v, ok := h.replicas.Load(g)
 	if !ok {
 		return Member{}
 	}
@@ -104,13 +102,13 @@ func (h *Host) Leader(g GroupID) Member {
 	if id == 0 {
 		return Member{}
 	}
-	return Member{Replica: id, Node: atomicptr.Load(&r.publishedConfig).node(id)}
+	return Member{Replica: id, Node: r.publishedConfig.Load().node(id)}
 }
 
 // Groups returns the groups that have a replica on this node, in ascending order.
 func (h *Host) Groups() []GroupID {
 	var list []GroupID
-	mapIn(h.replicas).Range(func(k, _ any) bool {
+	h.replicas.Range(func(k, _ any) bool {
 		list = append(list, k.(GroupID))
 		return true
 	})

@@ -3,8 +3,6 @@ package consensus
 import (
 	"sync/atomic"
 	"time"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // A watchdog detects a stalled log disk or worker. The ticker is not affected by such a stall: its
@@ -65,7 +63,7 @@ func (d *watchdog) check() {
 	step, busy := d.h.log.Disk().Progress()
 	longest, what, worker := d.log.observe(step, busy, passed), "log", -1
 	for i, w := range d.h.pool.workers {
-		busy := atomicptr.Load(&w.serving) == d.h
+		busy := w.serving.Load() == d.h
 		if held := d.workers[i].observe(w.progress.Load(), busy, passed); held > longest {
 			longest, what, worker = held, "worker", i
 		}

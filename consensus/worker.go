@@ -8,7 +8,6 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/internal/linger"
 )
 
@@ -59,7 +58,7 @@ type worker struct {
 
 	// For the watchdogs of the hosts: serving is the host the worker works for, nil between passes,
 	// and progress changes with each input, replica and flush.
-	serving  atomicptr.Pointer[Host]
+	serving  atomic.Pointer[Host]
 	progress atomic.Uint64
 
 	// Owned by the goroutine that has the turn.
@@ -198,7 +197,7 @@ func (w *worker) beginStep(h *Host) {
 	w.progress.Store(w.steps)
 	if w.servingHost != h {
 		w.servingHost = h
-		atomicptr.Store(&w.serving, h)
+		w.serving.Store(h)
 	}
 }
 

@@ -17,7 +17,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/base/disk"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -93,7 +92,7 @@ func medianFlushTime(f *os.File, sync func(*os.File) error) *artifact.Probe {
 
 // medianTime sorts times in place, and returns their median and count as a Probe.
 func medianTime(times []time.Duration) *artifact.Probe {
-	sorting.Ordered(times)
+	slices.Sort(times)
 	return &artifact.Probe{P50: int64(times[len(times)/2]), Count: len(times)}
 }
 

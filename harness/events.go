@@ -1,11 +1,12 @@
 package harness
 
 import (
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -149,7 +150,7 @@ func (t *eventTotals) report(b *testing.B) {
 		b.ReportMetric(float64(t.entries)/seconds, "entries/s")
 	}
 	b.ReportMetric(float64(t.errors)/float64(b.N), "errors/op")
-	for _, unit := range sorting.Keys(t.values) {
+	for _, unit := range slices.Sorted(maps.Keys(t.values)) {
 		if !measure.Known(unit) {
 			b.Fatalf("harness: event: unit %q is not declared in package measure", unit)
 		}

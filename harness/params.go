@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // A params has the parameters of a run. It does not change after Main has read it.
@@ -306,7 +305,7 @@ func unknownVariables(environ []string) []string {
 			unknown = append(unknown, name)
 		}
 	}
-	sorting.Ordered(unknown)
+	slices.Sort(unknown)
 	return unknown
 }
 

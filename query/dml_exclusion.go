@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/state/sqlerror"
@@ -165,7 +164,7 @@ func (c *conflictCheck) excludeWriters(ctx context.Context, f *foreignKeys, list
 	for i, s := range list {
 		keys[i] = c.table.ExclusionKey(c.index, s.parts)
 	}
-	sorting.Ordered(keys)
+	slices.Sort(keys)
 	keys = slices.Compact(keys)
 	if f.tx.Locks()+len(keys) <= maxKeyShares { // beyond that the writes conflict instead
 		err = lockwait.LockAll(ctx, f.tx, keys, lock.Exclusive)

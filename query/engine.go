@@ -17,7 +17,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
 	"github.com/phantomdb/phantomdb/query/internal/state/admission"
 	"github.com/phantomdb/phantomdb/query/internal/state/advisory"
@@ -81,7 +80,7 @@ type Engine struct {
 	// started is when New was called.
 	started  time.Time
 	logger   *slog.Logger
-	onBackup atomicptr.Pointer[func(time.Time)] // nil until OnBackup
+	onBackup atomic.Pointer[func(time.Time)] // nil until OnBackup
 
 	// first is the database of sessions that name no other.
 	first *database
@@ -92,7 +91,7 @@ type Engine struct {
 
 	cluster *catalogcache.Cluster
 	// largeShards has what Maintain has last found out about the large shards.
-	largeShards atomicptr.Pointer[map[meta.ShardID]examination]
+	largeShards atomic.Pointer[map[meta.ShardID]examination]
 	// shardBytes is the size limit of the last call of Maintain.
 	shardBytes atomic.Int64
 	// dividesBuckets says whether the format has permitted that call to split a hash bucket.

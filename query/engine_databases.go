@@ -2,10 +2,10 @@ package query
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/archive"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/state/catalogcache"
 	"github.com/phantomdb/phantomdb/query/internal/state/monitor"
 	"github.com/phantomdb/phantomdb/query/internal/state/tablelock"
@@ -22,8 +22,8 @@ type database struct {
 
 	counters monitor.DatabaseCounters
 
-	users        map[*Session]func()             // guarded by Engine.opening; the functions that end the sessions
-	rowEstimates atomicptr.Pointer[rowEstimates] // the last result of rowEstimatesFact
+	users        map[*Session]func()          // guarded by Engine.opening; the functions that end the sessions
+	rowEstimates atomic.Pointer[rowEstimates] // the last result of rowEstimatesFact
 }
 
 // maxIdleDatabases is how many databases without sessions an engine keeps.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/archive"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -75,7 +74,7 @@ func (r splitRules) omitCommitted(ctx context.Context, tx *txn.Tx, groups map[st
 	}
 	buckets := map[uint32]int{} // see ownShards, for each group of the loaded databases
 	loaded := map[uint32]bool{}
-	for _, group := range slices.Compact(sorting.Collect(maps.Values(groups), cmp.Compare)) {
+	for _, group := range slices.Compact(slices.SortedStableFunc(maps.Values(groups), cmp.Compare)) {
 		root, err := catalog.Owner(ctx, tx, group)
 		if err != nil {
 			return err

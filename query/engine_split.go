@@ -11,7 +11,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -47,14 +46,14 @@ func (e *Engine) splitUntilSmall(ctx context.Context, shards []txn.LedShard, byt
 // splitLargeShards splits each of the shards once if it is too large for a limit of bytes.
 func (e *Engine) splitLargeShards(ctx context.Context, shards []txn.LedShard, bytes int64) error {
 	dividesBuckets := e.runner.SupportsFormat(meta.FormatDividedBuckets)
-	last := atomicptr.Swap(&e.largeShards, nil)
+	last := e.largeShards.Swap(nil)
 	lastBytes := e.shardBytes.Swap(bytes)
 	dividedBuckets := e.dividesBuckets.Swap(dividesBuckets)
 	if lastBytes != bytes || dividedBuckets != dividesBuckets {
 		last = nil
 	}
 	large := map[meta.ShardID]examination{}
-	defer atomicptr.Store(&e.largeShards, &large)
+	defer e.largeShards.Store(&large)
 	for _, h := range shards {
 		if last != nil && h.Bytes("", "") > bytes/2 {
 			large[h.Shard] = (*last)[h.Shard]

@@ -7,7 +7,6 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/statement/plexec"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -21,7 +20,7 @@ func (h callHost) fetchForProcedure(r *Result, sql string) func(ctx context.Cont
 	}
 	// PostgreSQL fetches single rows for a procedure that could commit. Only calls make that worth its cost.
 	q, _ := rest.Query.(*suspendedQuery)
-	single := h.mayEndTransaction() && atomicptr.Load(&q.plan.stream).calls != 0
+	single := h.mayEndTransaction() && q.plan.stream.Load().calls != 0
 	return func(ctx context.Context, n int) ([][]value.Value, error) {
 		if rows, err := r.takeComputed(); len(rows) > 0 || err != nil {
 			return rows, err

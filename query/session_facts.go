@@ -9,8 +9,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/state/settings"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -126,10 +124,10 @@ type rowEstimates struct {
 
 // rowEstimatesFact caches its result, which has an entry for each table, and which each query of pg_class needs.
 func (d *database) rowEstimatesFact() value.Value {
-	last, statistics := atomicptr.Load(&d.rowEstimates), d.RowCounts(context.Background())
+	last, statistics := d.rowEstimates.Load(), d.RowCounts(context.Background())
 	if last == nil || last.statistics != statistics {
 		last = &rowEstimates{statistics, system.EncodeRowEstimates(statistics)}
-		atomicptr.Store(&d.rowEstimates, last)
+		d.rowEstimates.Store(last)
 	}
 	return last.fact
 }
@@ -168,7 +166,7 @@ func (s *Session) databases() []*catalog.Database {
 		}
 		list = append(list, db)
 	}
-	sorting.Func(list, func(a, b *catalog.Database) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(list, func(a, b *catalog.Database) int { return strings.Compare(a.Name, b.Name) })
 	return list
 }
 

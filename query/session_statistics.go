@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/state/monitor"
@@ -120,7 +119,7 @@ func (o *observedSession) countTransactionEnd(r *Result, err error) {
 
 // countScans counts a run of a plan for the tables and indexes that it reads.
 func (q *plannedQuery) countScans(db *monitor.DatabaseCounters) {
-	counters := atomicptr.Load(&q.scans)
+	counters := q.scans.Load()
 	if counters == nil {
 		counters = new([]*atomic.Int64)
 		plan.EachAccess(q.Rel, func(t *catalog.Table, index uint16, sequential bool) {
@@ -130,7 +129,7 @@ func (q *plannedQuery) countScans(db *monitor.DatabaseCounters) {
 			}
 			*counters = append(*counters, db.ScanCounter(t, id))
 		})
-		atomicptr.Store(&q.scans, counters)
+		q.scans.Store(counters)
 	}
 	for _, n := range *counters {
 		n.Add(1)

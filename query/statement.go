@@ -2,13 +2,13 @@ package query
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/statement/plexec"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"
@@ -69,8 +69,8 @@ type request struct {
 	embedded     *plexec.Plan            // it as a query or a change of a procedure; may be nil
 	variables    exec.Variables          // of that procedure; may be nil
 
-	key      []byte                       // in the plan cache; nil: not cached
-	keptPlan *atomicptr.Pointer[compiled] // replaces the plan cache for a part of a statement: see partPlans; may be nil
+	key      []byte                    // in the plan cache; nil: not cached
+	keptPlan *atomic.Pointer[compiled] // replaces the plan cache for a part of a statement: see partPlans; may be nil
 
 	reads      bool // it changes no rows
 	sharesNode bool // node belongs to another statement, so the binder needs a copy

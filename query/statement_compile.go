@@ -14,7 +14,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/exec"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/base/invariant"
 	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
@@ -250,12 +249,12 @@ type plannedQuery struct {
 	needs     []plan.RequiredPrivilege // those of bound that remain after optimization
 	choices   []plan.ParameterPredicate
 	program   *exec.Program
-	rowPlan   *exec.RowPlan                      // nil unless the query reads few rows by key
-	pagePlan  *exec.RowPlan                      // nil unless it reads few rows otherwise, so that a run may need the program
-	drawsMany bool                               // in a cluster these two would make a round trip for each number of a sequence
-	scans     atomicptr.Pointer[[]*atomic.Int64] // see countScans
-	calls     plan.Calls                         // of user-defined functions; 0 unless bound.Procedures
-	known     *plan.OptimizerInput               // for estimates; nil without statistics
+	rowPlan   *exec.RowPlan                   // nil unless the query reads few rows by key
+	pagePlan  *exec.RowPlan                   // nil unless it reads few rows otherwise, so that a run may need the program
+	drawsMany bool                            // in a cluster these two would make a round trip for each number of a sequence
+	scans     atomic.Pointer[[]*atomic.Int64] // see countScans
+	calls     plan.Calls                      // of user-defined functions; 0 unless bound.Procedures
+	known     *plan.OptimizerInput            // for estimates; nil without statistics
 }
 
 // optimizeQuery rewrites a bound query, orders its joins, distributes it over shards and compiles it for package exec. The
@@ -348,7 +347,7 @@ type permission struct {
 }
 
 // permitted is the latest permission of a plan.
-type permitted struct{ atomicptr.Pointer[permission] }
+type permitted struct{ atomic.Pointer[permission] }
 
 // permit returns an error if the session's role lacks a privilege that a plan needs. It caches a success in the plan.
 // Trusted statements are not checked.
@@ -363,14 +362,14 @@ func (st *statement) permit(ctx context.Context, c *compiled) error {
 	if st.refreshed != nil {
 		return a.RequirePrivileges(c.schema, acl.PrivilegesOfRefresh(st.refreshed, c.needs))
 	}
-	last := atomicptr.Load(&c.permitted.Pointer)
+	last := c.permitted.Pointer.Load()
 	if last != nil && *last == (permission{a.VersionOfRoles(), a.ID(), a.DatabaseOwner}) {
 		return nil
 	}
 	if err := a.RequirePrivileges(c.schema, c.needs); err != nil {
 		return err
 	}
-	atomicptr.Store(&c.permitted.Pointer, &permission{a.VersionOfRoles(), a.ID(), a.DatabaseOwner})
+	c.permitted.Pointer.Store(&permission{a.VersionOfRoles(), a.ID(), a.DatabaseOwner})
 	return nil
 }
 

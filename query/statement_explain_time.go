@@ -7,13 +7,12 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/consensus/account"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // largestFirst returns the parts of an account by their time.
 func largestFirst(parts account.Parts) account.Parts {
 	parts = slices.Clone(parts)
-	sorting.Stable(parts, func(a, b account.Part) int { return cmp.Compare(b.Time, a.Time) })
+	slices.SortStableFunc(parts, func(a, b account.Part) int { return cmp.Compare(b.Time, a.Time) })
 	return parts
 }
 

@@ -4,11 +4,11 @@ import (
 	"encoding/binary"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -26,11 +26,11 @@ type partPlans struct {
 	cached bool // otherwise it keeps none
 
 	mu    sync.Mutex
-	plans map[string]*atomicptr.Pointer[compiled] // guarded by mu; by the part, and the lengths of the lists before it
+	plans map[string]*atomic.Pointer[compiled] // guarded by mu; by the part, and the lengths of the lists before it
 }
 
 // planOf returns where a part keeps its plan for some results, nil if it does not.
-func (p *partPlans) planOf(part int, results []binder.SubqueryResult) *atomicptr.Pointer[compiled] {
+func (p *partPlans) planOf(part int, results []binder.SubqueryResult) *atomic.Pointer[compiled] {
 	key := binary.AppendUvarint(make([]byte, 0, 16), uint64(part))
 	for i := range results {
 		if !binder.HasParameters(&results[i]) {
@@ -45,9 +45,9 @@ func (p *partPlans) planOf(part int, results []binder.SubqueryResult) *atomicptr
 	defer p.mu.Unlock()
 	if p.plans[string(key)] == nil {
 		if p.plans == nil || len(p.plans) == maxPartPlans {
-			p.plans = map[string]*atomicptr.Pointer[compiled]{}
+			p.plans = map[string]*atomic.Pointer[compiled]{}
 		}
-		p.plans[string(key)] = new(atomicptr.Pointer[compiled])
+		p.plans[string(key)] = new(atomic.Pointer[compiled])
 	}
 	return p.plans[string(key)]
 }

@@ -12,7 +12,6 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/base/invariant"
 	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
@@ -43,19 +42,19 @@ type compiled struct {
 	needs           []plan.RequiredPrivilege // privileges that the statement needs
 	forOwners       bool                     // other roles need some of them: the owners of views and functions
 	permitted       permitted
-	stream          atomicptr.Pointer[streamPlan] // on first use
-	security        *binder.Security              // nil unless a table has row-level security
-	expansions      *expansions                   // nil unless it needsExpansion
-	lockPlan        *rowsource.LockPlan           // nil unless it changes or locks rows
-	with            *withParts                    // nil unless it has WITH queries that change rows
-	outputArguments []*pgquery.Node               // of a CALL
-	tableless       bool                          // it names no table and no user-defined type, and does not show the schema
-	readsLater      bool                          // it may read after a statement inside it has written: see command.pin
-	rejectsRows     bool                          // see plan.MayRejectRows; false unless it is an UPDATE or a DELETE
-	joinsByKey      bool                          // see plan.JoinsOnlyByKey
-	changesRange    bool                          // it changes the rows of plan.ReturnsKeyRange; false on a single node
-	references      bool                          // the changed table has foreign keys, or others refer to it
-	actionsFire     bool                          // the actions of these foreign keys may fire triggers
+	stream          atomic.Pointer[streamPlan] // on first use
+	security        *binder.Security           // nil unless a table has row-level security
+	expansions      *expansions                // nil unless it needsExpansion
+	lockPlan        *rowsource.LockPlan        // nil unless it changes or locks rows
+	with            *withParts                 // nil unless it has WITH queries that change rows
+	outputArguments []*pgquery.Node            // of a CALL
+	tableless       bool                       // it names no table and no user-defined type, and does not show the schema
+	readsLater      bool                       // it may read after a statement inside it has written: see command.pin
+	rejectsRows     bool                       // see plan.MayRejectRows; false unless it is an UPDATE or a DELETE
+	joinsByKey      bool                       // see plan.JoinsOnlyByKey
+	changesRange    bool                       // it changes the rows of plan.ReturnsKeyRange; false on a single node
+	references      bool                       // the changed table has foreign keys, or others refer to it
+	actionsFire     bool                       // the actions of these foreign keys may fire triggers
 	// The parameters of the plan are those of the statement, then lifted (constants that became
 	// parameters), then facts (such as current_user). fixed are the constants that are part of the
 	// plan.
@@ -191,7 +190,7 @@ type planCache struct {
 type planEntry struct {
 	cache *planCache
 	key   string
-	list  atomicptr.Pointer[[]*compiled] // the latest plan first; never empty, but nil once it has left the cache. A list is never changed, only replaced
+	list  atomic.Pointer[[]*compiled] // the latest plan first; never empty, but nil once it has left the cache. A list is never changed, only replaced
 
 	isReused atomic.Bool // a statement has found it
 }
@@ -199,7 +198,7 @@ type planEntry struct {
 // plans returns the plans of an entry, which may be nil.
 func (e *planEntry) plans() []*compiled {
 	if e != nil {
-		if list := atomicptr.Load(&e.list); list != nil {
+		if list := e.list.Load(); list != nil {
 			return *list
 		}
 	}
@@ -252,7 +251,7 @@ func (c *planCache) add(key []byte, p *compiled, statistics *catalog.AllStatisti
 		c.texts[e.key] = e
 		if unused := c.probation.admit(e); unused != nil {
 			c.textBytes -= len(unused.key) * len(unused.plans())
-			atomicptr.Store(&unused.list, nil)
+			unused.list.Store(nil)
 			delete(c.texts, unused.key)
 		}
 	}
@@ -264,7 +263,7 @@ func (c *planCache) add(key []byte, p *compiled, statistics *catalog.AllStatisti
 		}
 	}
 	c.textBytes += len(key) * (len(list) - len(e.plans()))
-	atomicptr.Store(&e.list, &list)
+	e.list.Store(&list)
 }
 
 // makeRoom clears the cache if it is full. The caller holds mu.
@@ -275,7 +274,7 @@ func (c *planCache) makeRoom() {
 	}
 	if c.texts == nil || len(c.texts) >= shortcut.PlanCache.Limit(maxTexts/share) || c.textBytes >= maxTextBytes/share {
 		for _, e := range c.texts {
-			atomicptr.Store(&e.list, nil)
+			e.list.Store(nil)
 		}
 		c.texts, c.textBytes = map[string]*planEntry{}, 0 // clearing is enough: active statements soon return
 	}
@@ -303,10 +302,10 @@ func (c *planCache) removeOutdated() {
 		kept := slices.DeleteFunc(slices.Clone(list), outdated)
 		c.textBytes -= len(key) * (len(list) - len(kept))
 		if len(kept) > 0 {
-			atomicptr.Store(&e.list, &kept)
+			e.list.Store(&kept)
 			continue
 		}
-		atomicptr.Store(&e.list, nil)
+		e.list.Store(nil)
 		delete(c.texts, key)
 	}
 }
@@ -328,11 +327,11 @@ func (st *statement) compile(ctx context.Context, schema *catalog.Schema) (*comp
 func (st *statement) findPlan(ctx context.Context, schema *catalog.Schema) (*compiled, error) {
 	schema = st.session.underSearchPath(schema)
 	if st.keptPlan != nil {
-		if c := atomicptr.Load(st.keptPlan); c != nil && c.schema == schema && c.fitsStatistics(st.statistics) && st.hasPoliciesOf(ctx, c) && shortcut.PlanCache.Take(c.suitsArguments(st)) {
+		if c := st.keptPlan.Load(); c != nil && c.schema == schema && c.fitsStatistics(st.statistics) && st.hasPoliciesOf(ctx, c) && shortcut.PlanCache.Take(c.suitsArguments(st)) {
 			return c, nil
 		}
 		c, err := st.buildPlan(ctx, schema, false)
-		atomicptr.Store(st.keptPlan, c)
+		st.keptPlan.Store(c)
 		st.session.plans().chargePart(st, 0)
 		return c, err
 	}

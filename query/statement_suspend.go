@@ -10,7 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
 	"github.com/phantomdb/phantomdb/query/internal/state/settings"
@@ -35,7 +34,7 @@ type streamPlan struct {
 
 // streamPlan returns the plan of a query for its first rows, which it makes on first use.
 func (st *statement) streamPlan(ctx context.Context, p *compiled) (*streamPlan, error) {
-	if known := atomicptr.Load(&p.stream); known != nil {
+	if known := p.stream.Load(); known != nil {
 		return known, nil
 	}
 	joins, known := optimizerInput(st.session.settings.Now().JoinOptions(), p.statistics, st.values)
@@ -47,8 +46,8 @@ func (st *statement) streamPlan(ctx context.Context, p *compiled) (*streamPlan, 
 	if r.stream, err = exec.CompileStream(ctx, q.Rel, q.Outputs()); err != nil {
 		return nil, err
 	}
-	atomicptr.CompareAndSwap(&p.stream, nil, r)
-	return atomicptr.Load(&p.stream), nil
+	p.stream.CompareAndSwap(nil, r)
+	return p.stream.Load(), nil
 }
 
 // maySuspend reports whether a query may compute its rows on demand. One that changes rows or waits for their locks does not: it may have to
@@ -110,7 +109,7 @@ type suspendedQuery struct {
 // suspend gives rows a query that has computed no row yet.
 func (st *statement) suspend(ctx context.Context, tx *txn.Tx, now value.Value, rows *cursor.Rows) error {
 	s, p := st.session, st.planned
-	sp := atomicptr.Load(&p.stream)
+	sp := p.stream.Load()
 	params, err := st.castArguments(sp.Params, now)
 	if err != nil {
 		return err
@@ -249,7 +248,7 @@ func (q *suspendedQuery) reads() bool { return q.view != nil }
 
 // writesWhileReading reports whether the query cannot read ahead, because its volatile functions would run.
 func (q *suspendedQuery) writesWhileReading() bool {
-	return q.reads() && atomicptr.Load(&q.plan.stream).stream.Writes()
+	return q.reads() && q.plan.stream.Load().stream.Writes()
 }
 
 // shieldQueries prepares the suspended queries for a statement without a plan. They read ahead if it may change a definition, load a

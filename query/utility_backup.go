@@ -8,7 +8,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/archive"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/statement/consistency"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
@@ -95,10 +94,10 @@ func (e *Engine) validateForeignKeys(ctx context.Context, tx *txn.Tx, schema *ca
 
 // OnBackup makes the engine call done when one of its clients has completed a backup of the whole cluster, with the time of the snapshot.
 // It replaces an earlier function.
-func (e *Engine) OnBackup(done func(time.Time)) { atomicptr.Store(&e.onBackup, &done) }
+func (e *Engine) OnBackup(done func(time.Time)) { e.onBackup.Store(&done) }
 
 func (e *Engine) noteBackup(at time.Time) {
-	if done := atomicptr.Load(&e.onBackup); done != nil {
+	if done := e.onBackup.Load(); done != nil {
 		(*done)(at)
 	}
 }

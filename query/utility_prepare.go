@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -285,7 +285,7 @@ func (st *statement) checkDomains(ctx context.Context) error {
 
 // catalogRows returns the rows of pg_prepared_statements.
 func (s *preparedStatements) catalogRows() (rows [][]value.Value) {
-	for _, name := range sorting.Keys(s.byName) {
+	for _, name := range slices.Sorted(maps.Keys(s.byName)) {
 		if name == "" {
 			continue
 		}

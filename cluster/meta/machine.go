@@ -2,8 +2,8 @@ package meta
 
 import (
 	"sync"
+	"sync/atomic"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/kv"
 )
 
@@ -17,7 +17,7 @@ type Machine struct {
 // New returns a Machine that stores its checkpoints according to o. o.Commands must be nil.
 func New(o kv.Options) (*Machine, error) {
 	m := new(Machine)
-	atomicptr.Store(&m.commands.state, new(State))
+	m.commands.state.Store(new(State))
 	o.Commands = &m.commands
 	var err error
 	m.Machine, err = kv.New(o)
@@ -25,7 +25,7 @@ func New(o kv.Options) (*Machine, error) {
 }
 
 // State returns the State after the last applied batch.
-func (m *Machine) State() *State { return atomicptr.Load(&m.commands.state) }
+func (m *Machine) State() *State { return m.commands.state.Load() }
 
 // Changed returns a channel that is closed when the State changes, other than its index. A State
 // read after the call misses no change.
@@ -58,7 +58,7 @@ func (m *Machine) Since(index uint64) Delta {
 
 // stateCommands implements kv.Commands. It keeps the State in step with the stored records.
 type stateCommands struct {
-	state atomicptr.Pointer[State] // after the last batch
+	state atomic.Pointer[State] // after the last batch
 	log   changeLog
 
 	changedMu sync.Mutex
@@ -123,7 +123,7 @@ func (t *stateCommands) Applied(index uint64) {
 	}
 	changed := t.loaded || len(t.changes) > 0
 	t.changes, t.loaded = nil, false
-	atomicptr.Store(&t.state, t.next.clone())
+	t.state.Store(t.next.clone())
 	if !changed {
 		return
 	}

@@ -2,8 +2,6 @@ package shard
 
 import (
 	"sync"
-
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 )
 
 // BlockReads rejects reads of key and the keys above it until the header changes or every caller has called undo. The
@@ -14,14 +12,14 @@ func (m *Machine) BlockReads(generation uint64, key string) (undo func(), err er
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for {
-		h := atomicptr.Load(&m.header)
+		h := m.header.Load()
 		if h.Generation != generation || !h.acceptsCommands() || h.readLimit != "" && h.readLimit != key {
 			return nil, &StaleError{h}
 		}
 		if h.readLimit == "" {
 			next := *h
 			next.readLimit = key
-			if !atomicptr.CompareAndSwap(&m.header, h, &next) {
+			if !m.header.CompareAndSwap(h, &next) {
 				continue
 			}
 			m.readBlocks = 0
@@ -35,7 +33,7 @@ func (m *Machine) BlockReads(generation uint64, key string) (undo func(), err er
 func (m *Machine) unblockReads(generation uint64, key string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	h := atomicptr.Load(&m.header)
+	h := m.header.Load()
 	if h.Generation != generation || h.readLimit != key {
 		return
 	}
@@ -44,5 +42,5 @@ func (m *Machine) unblockReads(generation uint64, key string) {
 	}
 	next := *h
 	next.readLimit = ""
-	atomicptr.CompareAndSwap(&m.header, h, &next) // no effect if the header has just changed
+	m.header.CompareAndSwap(h, &next) // no effect if the header has just changed
 }

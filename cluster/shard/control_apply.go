@@ -4,14 +4,13 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
 // applyControl applies a batch that consists of one Control, and writes its answer to results. A malformed, repeated or stale
 // Control leaves the header unchanged.
 func (m *Machine) applyControl(b *consensus.Batch, results []consensus.Result) error {
-	h := atomicptr.Load(&m.header)
+	h := m.header.Load()
 	c, err := decodeControl(b.Commands[0])
 	if err != nil {
 		results[0].Data = []byte{fenceAnswer, answerMalformed}
@@ -85,7 +84,7 @@ func (m *Machine) changeHeader(b *consensus.Batch, h *Header, c *Control, result
 // setHeader publishes the header that the entry at index produced.
 func (m *Machine) setHeader(h *Header, index uint64) {
 	m.headerIndex.Store(index) // first, so that FlushHeader never flushes too little
-	atomicptr.Store(&m.header, h)
+	m.header.Store(h)
 }
 
 // applyRows has the store apply the rows of a batch without its command, and persists the header

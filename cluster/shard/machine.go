@@ -7,7 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
@@ -30,7 +29,7 @@ type Options struct {
 type Machine struct {
 	o      Options
 	store  Store
-	header atomicptr.Pointer[Header]
+	header atomic.Pointer[Header]
 
 	commands [][]byte           // scratch of Apply
 	inner    consensus.Batch    // scratch of Apply
@@ -58,12 +57,12 @@ var (
 // New returns a Machine that is not open yet.
 func New(o Options) *Machine {
 	m := &Machine{o: o, store: o.Store}
-	atomicptr.Store(&m.header, &Header{Shard: o.Shard})
+	m.header.Store(&Header{Shard: o.Shard})
 	return m
 }
 
 // Header returns the shard's header as of the last applied change. It is never nil.
-func (m *Machine) Header() *Header { return atomicptr.Load(&m.header) }
+func (m *Machine) Header() *Header { return m.header.Load() }
 
 // Store returns the Store behind the fence, for reads.
 func (m *Machine) Store() Store { return m.store }
@@ -105,14 +104,14 @@ func (m *Machine) Open() (consensus.State, error) {
 	if err != nil {
 		return consensus.State{}, err
 	}
-	atomicptr.Store(&m.header, h)
+	m.header.Store(h)
 	return m.restorePendingSplits(s)
 }
 
 // Refuses implements consensus.Refuser. It returns a stale answer with the current header for a store command of
 // another generation, or while the shard accepts no commands.
 func (m *Machine) Refuses(command []byte) (answer []byte, ok bool) {
-	h := atomicptr.Load(&m.header)
+	h := m.header.Load()
 	if generation, _, known := ParseCommand(command); known && (generation != h.Generation || !h.acceptsCommands()) {
 		return encodeHeaderAnswer(answerStale, h), true
 	}
@@ -125,7 +124,7 @@ func (m *Machine) Apply(b *consensus.Batch, results []consensus.Result) error {
 	if b.Alone && (len(b.Commands[0]) == 0 || b.Commands[0][0] != kindStore) {
 		return m.applyControl(b, results)
 	}
-	h := atomicptr.Load(&m.header)
+	h := m.header.Load()
 	accepted := m.commands[:0]
 	for i, c := range b.Commands {
 		switch generation, command, ok := ParseCommand(c); {

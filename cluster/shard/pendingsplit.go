@@ -2,13 +2,13 @@ package shard
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"sort"
 	"strings"
 	"sync"
 
@@ -93,7 +93,7 @@ func (p *pendingSplit) deletions() []consensus.Row {
 func decodePendingSplits(rows []consensus.Row) ([]*pendingSplit, error) {
 	byShard := map[uint64]*pendingSplit{}
 	rows = slices.Clone(rows)
-	sort.Slice(rows, func(i, j int) bool { return bytes.Compare(rows[i].Key, rows[j].Key) < 0 })
+	slices.SortFunc(rows, func(a, b consensus.Row) int { return bytes.Compare(a.Key, b.Key) })
 	for _, r := range rows {
 		suffix, ok := strings.CutPrefix(string(r.Key), string(pendingSplitPrefix))
 		if !ok {
@@ -128,7 +128,7 @@ func decodePendingSplits(rows []consensus.Row) ([]*pendingSplit, error) {
 		}
 		list = append(list, a)
 	}
-	sort.Slice(list, func(i, j int) bool { return list[i].index < list[j].index })
+	slices.SortFunc(list, func(a, b *pendingSplit) int { return cmp.Compare(a.index, b.index) })
 	return list, nil
 }
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
@@ -100,10 +99,10 @@ func (s *stagedSnapshot) Install(ctx context.Context) error {
 		return err
 	}
 	// An empty header rejects all reads while the span and the data do not match.
-	atomicptr.Store(&s.m.header, &Header{Shard: s.m.o.Shard})
+	s.m.header.Store(&Header{Shard: s.m.o.Shard})
 	if err := s.Staged.Install(ctx); err != nil {
 		return err
 	}
-	atomicptr.Store(&s.m.header, s.header)
+	s.m.header.Store(s.header)
 	return nil
 }

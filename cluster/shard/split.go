@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/cluster/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )
@@ -87,7 +86,7 @@ func (v *preSplitView) ShareWith(ctx context.Context, sm consensus.StateMachine,
 	if err := child.Flush(ctx, at.Index); err != nil {
 		return false, err
 	}
-	atomicptr.Store(&child.header, v.split.header)
+	child.header.Store(v.split.header)
 	return true, nil
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/phantomdb/phantomdb/consensus/folder"
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // A Disk is a physical log. It is safe for concurrent use.
@@ -43,7 +42,7 @@ type Disk struct {
 	syncClock atomic.Int64
 	spareNum  atomic.Uint32
 	stats     counters
-	failure   atomicptr.Pointer[failure]
+	failure   atomic.Pointer[failure]
 
 	// Owned by the holder of flushLock.
 	unsynced       bool // data was written since the last sync
@@ -177,7 +176,7 @@ func (d *Disk) Buffered() int64 { return d.buffered.Load() }
 
 // Err returns the error that stopped the Disk, or nil.
 func (d *Disk) Err() error {
-	if f := atomicptr.Load(&d.failure); f != nil {
+	if f := d.failure.Load(); f != nil {
 		return f.err
 	}
 	return nil
@@ -186,7 +185,7 @@ func (d *Disk) Err() error {
 // fail stops the Disk with err, unless it has stopped already, and returns the error that stopped
 // it.
 func (d *Disk) fail(err error) error {
-	if atomicptr.CompareAndSwap(&d.failure, nil, &failure{err}) {
+	if d.failure.CompareAndSwap(nil, &failure{err}) {
 		d.opts.Logger.Error("raftlog: I/O error, log stopped; check the disk and restart the node", "dir", d.dir, "err", err)
 	}
 	return d.Err()

@@ -1,9 +1,9 @@
 package raftlog
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"sort"
 	"sync/atomic"
 )
 
@@ -36,7 +36,7 @@ func (l *Log) Groups() []Info {
 		list = append(list, Info{Group: g.id, Replica: g.replica, Meta: slices.Clone(g.meta), Destroyed: g.destroyed})
 		g.mu.Unlock()
 	})
-	sort.Slice(list, func(i, j int) bool { return list[i].Group < list[j].Group })
+	slices.SortFunc(list, func(a, b Info) int { return cmp.Compare(a.Group, b.Group) })
 	return list
 }
 

@@ -4,15 +4,13 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // An endpoint is the common part of both transports: receiver, services, stamp hooks and counters.
 type endpoint struct {
 	id         NodeID
-	receiver   atomicptr.Pointer[Receiver]
-	stampHooks atomicptr.Pointer[stampHooks]
+	receiver   atomic.Pointer[Receiver]
+	stampHooks atomic.Pointer[stampHooks]
 
 	out, in    [Classes]counters
 	reconnects atomic.Uint64
@@ -86,19 +84,19 @@ func (e *endpoint) streamHandler(svc string) StreamHandler {
 
 // Receive implements Transport. It sets the receiver of messages, and panics if there is one already.
 func (e *endpoint) Receive(r Receiver) {
-	if !atomicptr.CompareAndSwap(&e.receiver, nil, &r) {
+	if !e.receiver.CompareAndSwap(nil, &r) {
 		panic(fmt.Sprintf("transport: node %d already has a receiver", e.id))
 	}
 }
 
 // Stamp implements Transport. It sets the hooks that stamp outgoing frames and observe the stamps of incoming ones.
 func (e *endpoint) Stamp(set func() uint64, observe func(uint64)) {
-	atomicptr.Store(&e.stampHooks, &stampHooks{set, observe})
+	e.stampHooks.Store(&stampHooks{set, observe})
 }
 
 // stamp returns the stamp for an outgoing frame, 0 without hooks. See Transport.Stamp.
 func (e *endpoint) stamp() uint64 {
-	if h := atomicptr.Load(&e.stampHooks); h != nil {
+	if h := e.stampHooks.Load(); h != nil {
 		return h.set()
 	}
 	return 0
@@ -106,7 +104,7 @@ func (e *endpoint) stamp() uint64 {
 
 // observeStamp passes the stamp of a received frame to the hooks, if any.
 func (e *endpoint) observeStamp(stamp uint64) {
-	if h := atomicptr.Load(&e.stampHooks); h != nil {
+	if h := e.stampHooks.Load(); h != nil {
 		h.observe(stamp)
 	}
 }
@@ -117,7 +115,7 @@ func (e *endpoint) receive(from NodeID, c Class, bytes int, m []Message) {
 	if bytes > 0 {
 		e.in[c].count(len(m), bytes)
 	}
-	if r := atomicptr.Load(&e.receiver); r != nil {
+	if r := e.receiver.Load(); r != nil {
 		(*r).Receive(from, m)
 	} else {
 		e.in[c].dropped.Add(uint64(len(m)))
@@ -126,7 +124,7 @@ func (e *endpoint) receive(from NodeID, c Class, bytes int, m []Message) {
 
 // receiveAt is receive for a frame whose arrival may be known.
 func (e *endpoint) receiveAt(from NodeID, c Class, bytes int, m []Message, a Arrival) {
-	if r := atomicptr.Load(&e.receiver); r != nil && a.At != 0 {
+	if r := e.receiver.Load(); r != nil && a.At != 0 {
 		if timed, ok := (*r).(ArrivalReceiver); ok {
 			e.in[c].count(len(m), bytes)
 			timed.ReceiveAt(from, m, a)
@@ -138,7 +136,7 @@ func (e *endpoint) receiveAt(from NodeID, c Class, bytes int, m []Message, a Arr
 
 // reportUnreachable tells the receiver, if any, that messages to a node were dropped.
 func (e *endpoint) reportUnreachable(to NodeID) {
-	if r := atomicptr.Load(&e.receiver); r != nil {
+	if r := e.receiver.Load(); r != nil {
 		(*r).Unreachable(to)
 	}
 }

@@ -6,8 +6,6 @@ import (
 	"io"
 	"sync"
 	"time"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // A pipeBuffer is one direction of a stream in memory. It holds the chunks in transit and those
@@ -110,7 +108,7 @@ func (buf *pipeBuffer) reserveLink(p *pipe, n int) (time.Duration, error) {
 		link.mu.Lock()
 		ahead := link.busyUntil - link.net.elapsed() - bulkBacklog
 		if ahead <= 0 {
-			at := link.schedule(atomicptr.Load(&link.state), Bulk, n+chunkHeader, true)
+			at := link.schedule(link.state.Load(), Bulk, n+chunkHeader, true)
 			link.mu.Unlock()
 			return at, nil
 		}

@@ -6,8 +6,6 @@ import (
 	"maps"
 	"sync"
 	"sync/atomic"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // A Sim is a node on a simulated Network. It implements Transport.
@@ -20,7 +18,7 @@ type Sim struct {
 	cancel context.CancelFunc
 
 	// routes is copied on write, under routesMu, when a new peer is added.
-	routes   atomicptr.Pointer[map[NodeID]route]
+	routes   atomic.Pointer[map[NodeID]route]
 	routesMu sync.Mutex
 
 	// active counts the running deliveries and handlers; none starts once closed is set.
@@ -33,7 +31,7 @@ type Sim struct {
 // A route is the two links between this node and another one.
 type route struct {
 	out, back *simLink
-	callEpoch *atomicptr.Pointer[callEpoch] // present epoch of the calls to the node
+	callEpoch *atomic.Pointer[callEpoch] // present epoch of the calls to the node
 }
 
 // A callEpoch covers the calls to a node between two calls of Break.
@@ -52,7 +50,7 @@ func (s *Sim) newCallEpoch() *callEpoch {
 // goroutine, over perfect links. It implements Breaker.
 func (s *Sim) Break(to NodeID) {
 	if to != s.id {
-		atomicptr.Swap(s.route(to).callEpoch, s.newCallEpoch()).cancel()
+		s.route(to).callEpoch.Swap(s.newCallEpoch()).cancel()
 	}
 }
 
@@ -67,25 +65,25 @@ func (s *Sim) epochError(to NodeID) error {
 func newSim(n *Network, id NodeID) *Sim {
 	s := &Sim{endpoint: endpoint{id: id}, net: n, drained: make(chan struct{}, 1)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	atomicptr.Store(&s.routes, &map[NodeID]route{})
+	s.routes.Store(&map[NodeID]route{})
 	return s
 }
 
 // route returns the links to and from a node. It creates them at first use.
 func (s *Sim) route(to NodeID) route {
-	if r, ok := (*atomicptr.Load(&s.routes))[to]; ok {
+	if r, ok := (*s.routes.Load())[to]; ok {
 		return r
 	}
 	s.routesMu.Lock()
 	defer s.routesMu.Unlock()
-	if r, ok := (*atomicptr.Load(&s.routes))[to]; ok { // created while this call waited
+	if r, ok := (*s.routes.Load())[to]; ok { // created while this call waited
 		return r
 	}
-	routes := maps.Clone(*atomicptr.Load(&s.routes))
-	r := route{out: s.net.simLink(s.id, to), back: s.net.simLink(to, s.id), callEpoch: new(atomicptr.Pointer[callEpoch])}
-	atomicptr.Store(r.callEpoch, s.newCallEpoch())
+	routes := maps.Clone(*s.routes.Load())
+	r := route{out: s.net.simLink(s.id, to), back: s.net.simLink(to, s.id), callEpoch: new(atomic.Pointer[callEpoch])}
+	r.callEpoch.Store(s.newCallEpoch())
 	routes[to] = r
-	atomicptr.Store(&s.routes, &routes)
+	s.routes.Store(&routes)
 	return r
 }
 
@@ -133,7 +131,7 @@ func (s *Sim) Send(to NodeID, c Class, m []Message) {
 		return
 	}
 	link := s.route(to).out
-	cond, dest := atomicptr.Load(&link.state), atomicptr.Load(&link.dest)
+	cond, dest := link.state.Load(), link.dest.Load()
 	if dest == nil {
 		s.countUnreachable(link, c, len(m))
 		return

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/consensus/account"
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // Call implements Transport. Over perfect links the handler runs on the caller's goroutine.
@@ -23,17 +22,17 @@ func (s *Sim) Call(ctx context.Context, to NodeID, svc string, req []byte) ([]by
 		return s.serve(ctx, account.Of(ctx), s, svc, req)
 	}
 	r := s.route(to)
-	dest := atomicptr.Load(&r.out.dest)
+	dest := r.out.dest.Load()
 	if dest == nil {
 		return nil, fmt.Errorf("%w: node %d is down", ErrUnreachable, to)
 	}
 	if s.net.opts.Marshal {
 		req = slices.Clone(req)
 	}
-	if !atomicptr.Load(&r.out.state).direct || !atomicptr.Load(&r.back.state).direct {
+	if !r.out.state.Load().direct || !r.back.state.Load().direct {
 		return s.callOverLink(ctx, account.Of(ctx), r, dest, svc, req)
 	}
-	calls := atomicptr.Load(r.callEpoch).ctx
+	calls := r.callEpoch.Load().ctx
 	s.countCall(dest, requestBytes(svc, req))
 	dest.observeStamp(s.stamp())
 	response, err := dest.serve(ctx, account.Of(ctx), s, svc, req)
@@ -46,7 +45,7 @@ func (s *Sim) Call(ctx context.Context, to NodeID, svc string, req []byte) ([]by
 	if dest.closed.Load() || s.closed.Load() {
 		return nil, fmt.Errorf("%w: node %d or %d closed during %q", ErrBroken, s.id, to, svc)
 	}
-	if atomicptr.Load(&r.back.state).cut {
+	if r.back.state.Load().cut {
 		if err := r.back.awaitOpen(ctx, calls, 0); err != nil {
 			return nil, callError(to, svc, err)
 		}
@@ -121,7 +120,7 @@ func (s *Sim) callOverLink(ctx context.Context, meter *account.Meter, r route, d
 	if meter != nil {
 		defer meter.Begin().EndAt(account.OtherNodes, uint64(dest.id))
 	}
-	done, epoch := make(chan simResult, 1), atomicptr.Load(r.callEpoch).ctx
+	done, epoch := make(chan simResult, 1), r.callEpoch.Load().ctx
 	s.wg.Go(func() {
 		data, err := s.roundTrip(ctx, epoch, meter, r, dest, svc, req)
 		done <- simResult{data, err}
@@ -169,7 +168,7 @@ func (s *Sim) roundTrip(ctx, epoch context.Context, meter *account.Meter, r rout
 func (s *Sim) serveRemote(ctx, epoch context.Context, meter *account.Meter, r route, dest *Sim, svc string, req []byte) ([]byte, error) {
 	remoteCtx, cancel := context.WithCancel(epoch)
 	defer cancel()
-	delay := atomicptr.Load(&r.out.state).Delay
+	delay := r.out.state.Load().Delay
 	if at, ok := ctx.Deadline(); ok {
 		var expire context.CancelFunc
 		remoteCtx, expire = context.WithDeadline(remoteCtx, at.Add(delay))
@@ -200,7 +199,7 @@ func sleepContext(ctx context.Context, d time.Duration) bool {
 // awaitOpen waits until the link is not cut, and passes a message of some bytes.
 func (l *simLink) awaitOpen(ctx, epoch context.Context, bytes int) error {
 	for {
-		cond := atomicptr.Load(&l.state)
+		cond := l.state.Load()
 		if !cond.cut && !cond.isTooLarge(bytes) {
 			return nil
 		}
@@ -222,7 +221,7 @@ func (l *simLink) transmit(ctx, epoch context.Context, dest *Sim, c Class, bytes
 		if err := l.awaitOpen(ctx, epoch, bytes); err != nil {
 			return err
 		}
-		cond := atomicptr.Load(&l.state)
+		cond := l.state.Load()
 		l.mu.Lock()
 		lost := l.draw(cond.Loss)
 		at := l.schedule(cond, c, bytes, true)
@@ -239,7 +238,7 @@ func (l *simLink) transmit(ctx, epoch context.Context, dest *Sim, c Class, bytes
 		if lost {
 			return fmt.Errorf("%w: lost on the link from node %d to %d", ErrBroken, l.from, l.to)
 		}
-		if !atomicptr.Load(&l.state).cut {
+		if !l.state.Load().cut {
 			return nil
 		}
 	}

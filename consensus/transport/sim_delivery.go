@@ -5,8 +5,6 @@ import (
 	"runtime"
 	"sync"
 	"time"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // A delivery is a group of messages in transit on a link, or the transmission time of a call.
@@ -172,7 +170,7 @@ func (d *delivery) deliver() {
 		close(d.arrived)
 		return
 	}
-	if atomicptr.Load(&d.link.state).cut {
+	if d.link.state.Load().cut {
 		d.dest.in[d.class].dropped.Add(uint64(len(d.messages)))
 	} else {
 		d.receive()

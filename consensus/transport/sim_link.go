@@ -6,8 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // A Link configures one direction between two simulated nodes. The zero Link is perfect: messages
@@ -75,8 +73,8 @@ type simLink struct {
 	net      *Network
 	from, to NodeID
 
-	state atomicptr.Pointer[linkState]
-	dest  atomicptr.Pointer[Sim] // nil while the node is down
+	state atomic.Pointer[linkState]
+	dest  atomic.Pointer[Sim] // nil while the node is down
 
 	// inFlight counts queued deliveries. While it is not zero no message may be delivered directly,
 	// or it would overtake them.
@@ -102,7 +100,7 @@ func newSimLink(n *Network, from, to NodeID) *simLink {
 func (l *simLink) setState(options Link, cut bool) {
 	c := &linkState{Link: options, cut: cut, changed: make(chan struct{})}
 	c.direct = options.isInstant() && !options.hasRandomFaults() && !cut
-	if old := atomicptr.Swap(&l.state, c); old != nil {
+	if old := l.state.Swap(c); old != nil {
 		close(old.changed)
 	}
 }

@@ -3,8 +3,6 @@ package transport
 import (
 	"slices"
 	"sync"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // Pending is a message held by a manual Network.
@@ -140,7 +138,7 @@ func (n *Network) deliverHeld(count int, match func(Pending) bool) int {
 	taken := n.manual.removeMatching(count, match)
 	for i := range taken {
 		d := &taken[i].delivery
-		if atomicptr.Load(&d.link.state).cut {
+		if d.link.state.Load().cut {
 			d.dest.in[d.class].dropped.Add(1)
 		} else {
 			d.receive()

@@ -7,8 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // NetworkOptions configures a Network. A zero field selects its default.
@@ -95,7 +93,7 @@ func (n *Network) Node(id NodeID) *Sim {
 	n.nodes[id] = s
 	for d, link := range n.simLinks {
 		if d.to == id {
-			atomicptr.Store(&link.dest, s)
+			link.dest.Store(s)
 		}
 	}
 	return s
@@ -202,7 +200,7 @@ func (n *Network) simLink(from, to NodeID) *simLink {
 		link = newSimLink(n, from, to)
 		n.simLinks[d] = link
 		n.updateLink(d)
-		atomicptr.Store(&link.dest, n.nodes[to])
+		link.dest.Store(n.nodes[to])
 	}
 	return link
 }
@@ -217,7 +215,7 @@ func (n *Network) removeNode(s *Sim) {
 	delete(n.nodes, s.id)
 	for d, link := range n.simLinks {
 		if d.to == s.id {
-			atomicptr.Store(&link.dest, nil)
+			link.dest.Store(nil)
 		}
 	}
 	for p := range n.pipes {

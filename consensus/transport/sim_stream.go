@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 	"time"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 const (
@@ -30,7 +28,7 @@ func (s *Sim) Stream(ctx context.Context, to NodeID, svc string) (io.ReadWriteCl
 	dest, r := s, route{}
 	if to != s.id {
 		r = s.route(to)
-		if dest = atomicptr.Load(&r.out.dest); dest == nil {
+		if dest = r.out.dest.Load(); dest == nil {
 			return nil, fmt.Errorf("%w: node %d is down", ErrUnreachable, to)
 		}
 	}

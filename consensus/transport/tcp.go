@@ -10,7 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus/internal/sockets"
 
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/internal/stacks"
 )
 
@@ -26,7 +25,7 @@ type TCP struct {
 	opts       TCPOptions
 	log        *slog.Logger
 	listener   net.Listener
-	tlsConfigs atomicptr.Pointer[tlsConfigs] // nil without TLS
+	tlsConfigs atomic.Pointer[tlsConfigs] // nil without TLS
 	ctx        context.Context
 	cancel     context.CancelFunc
 	wg         sync.WaitGroup

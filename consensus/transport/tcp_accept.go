@@ -9,7 +9,6 @@ import (
 	"net"
 	"time"
 
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/internal/sockets"
 )
 
@@ -124,7 +123,7 @@ func (t *TCP) serveConn(raw net.Conn, p admission) {
 func (t *TCP) serverHandshake(raw net.Conn, p admission) (net.Conn, hello, error) {
 	c := raw
 	var secure *tls.Conn
-	if s := atomicptr.Load(&t.tlsConfigs); s != nil {
+	if s := t.tlsConfigs.Load(); s != nil {
 		secure = tls.Server(raw, s.server)
 		if err := secure.Handshake(); err != nil {
 			return nil, hello{}, err

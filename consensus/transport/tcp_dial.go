@@ -9,7 +9,6 @@ import (
 	"net"
 	"time"
 
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/consensus/internal/sockets"
 )
 
@@ -89,7 +88,7 @@ func (t *TCP) resolve(to NodeID) (string, error) {
 func (t *TCP) clientHandshake(ctx context.Context, raw net.Conn, addr string, h hello) (net.Conn, error) {
 	defer context.AfterFunc(ctx, func() { raw.SetDeadline(time.Unix(1, 0)) })()
 	c := raw
-	if s := atomicptr.Load(&t.tlsConfigs); s != nil {
+	if s := t.tlsConfigs.Load(); s != nil {
 		config := s.client
 		if config.ServerName == "" {
 			host, _, err := net.SplitHostPort(addr)

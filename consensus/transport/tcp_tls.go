@@ -5,8 +5,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-
-	"github.com/phantomdb/phantomdb/consensus/internal/atomicptr"
 )
 
 // tlsConfigs holds the TLS configurations of the client's and server's side.
@@ -47,7 +45,7 @@ func (t *TCP) SetTLS(config *tls.Config) error {
 	if s.server.ClientCAs == nil {
 		s.server.ClientCAs = s.server.RootCAs
 	}
-	atomicptr.Store(&t.tlsConfigs, s)
+	t.tlsConfigs.Store(s)
 	return nil
 }
 

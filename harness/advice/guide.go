@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -134,6 +133,6 @@ func worstScaling(cases []*Case) *Path {
 func (c *Case) steps(key string) []*results.Row {
 	list := append(c.variants(key), c.Row)
 	list = slices.DeleteFunc(list, func(r *results.Row) bool { return sizeOf(r, key) == 0 || r.Median("ops/s") == 0 })
-	sorting.Func(list, func(a, b *results.Row) int { return sizeOf(a, key) - sizeOf(b, key) })
+	slices.SortFunc(list, func(a, b *results.Row) int { return sizeOf(a, key) - sizeOf(b, key) })
 	return list
 }

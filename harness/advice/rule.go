@@ -7,7 +7,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -73,7 +72,7 @@ func Judge(c *Case) []*Advice {
 		a.Against = append(a.Against, c.Disturbance()...)
 		list = append(list, a)
 	}
-	sorting.Stable(list, func(a, b *Advice) int { return -cmp.Compare(a.Size(), b.Size()) })
+	slices.SortStableFunc(list, func(a, b *Advice) int { return -cmp.Compare(a.Size(), b.Size()) })
 	return list
 }
 

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -78,7 +77,7 @@ func load(dir string, limit int) (*Tree, error) {
 	if len(problems) > 0 {
 		return nil, fmt.Errorf("artifact: %s: %w", dir, errors.Join(problems...))
 	}
-	sorting.Stable(t.Folders, func(a, b *Folder) int {
+	slices.SortStableFunc(t.Folders, func(a, b *Folder) int {
 		return cmp.Or(a.Sample.Start.Compare(b.Sample.Start), cmp.Compare(a.Sample.Order, b.Sample.Order))
 	})
 	return t, nil

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -51,7 +50,7 @@ func Load(path string) ([]*Entry, error) {
 			return nil, fmt.Errorf("baseline: %s: no file *%s: expected at least one", path, Extension)
 		}
 	}
-	sorting.Ordered(files)
+	slices.Sort(files)
 	var entries []*Entry
 	var errs []error
 	for _, file := range files {
@@ -185,7 +184,7 @@ func (p *parser) finishEntry() {
 		return
 	}
 	// The unit comes first, because it determines how numbers are parsed.
-	sorting.Stable(p.fields, func(a, b field) int {
+	slices.SortStableFunc(p.fields, func(a, b field) int {
 		return strings.Compare(strconv.FormatBool(b.name == "unit"), strconv.FormatBool(a.name == "unit"))
 	})
 	given := map[string]bool{}

@@ -4,8 +4,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // Pattern returns the -bench pattern that selects the benchmarks of the entries, and their packages.
@@ -27,7 +25,7 @@ func Pattern(entries []*Entry) (bench string, packages []string) {
 		alternatives = append(alternatives, strings.Join(elements, "/"))
 		packages = append(packages, e.Package)
 	}
-	sorting.Ordered(alternatives)
-	sorting.Ordered(packages)
+	slices.Sort(alternatives)
+	slices.Sort(packages)
 	return strings.Join(slices.Compact(alternatives), "|"), slices.Compact(packages)
 }

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -83,14 +82,14 @@ func (e *Entry) perNodeThroughput(rows []*results.Row, set *results.Set) (points
 		}
 		points = append(points, point{n, per})
 	}
-	sorting.Func(points, func(a, b point) int { return a.n - b.n })
+	slices.SortFunc(points, func(a, b point) int { return a.n - b.n })
 	return points, ""
 }
 
 // missingPoints names the cluster sizes of the law that were not measured, "" if there are none.
 func (e *Entry) missingPoints(points []point) string {
 	want := append([]int{e.From, e.To}, e.Points...)
-	sorting.Ordered(want)
+	slices.Sort(want)
 	want = slices.Compact(want)
 	for _, n := range want {
 		if !slices.ContainsFunc(points, func(p point) bool { return p.n == n }) {

@@ -5,8 +5,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // Options configures Generate. A zero field selects its default.
@@ -197,7 +195,7 @@ func (g *generator) chooseCore() []uint64 {
 	for _, i := range g.rng.Perm(len(g.Nodes))[:len(g.Nodes)/2+1] {
 		core = append(core, g.Nodes[i])
 	}
-	sorting.Ordered(core)
+	slices.Sort(core)
 	return core
 }
 

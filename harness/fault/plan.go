@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // Kind is a kind of fault.
@@ -193,6 +191,6 @@ func downAt(events []Event, at time.Duration) []uint64 {
 			nodes = append(nodes, e.Nodes...)
 		}
 	}
-	sorting.Func(nodes, cmp.Compare)
+	slices.SortFunc(nodes, cmp.Compare)
 	return slices.Compact(nodes)
 }

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // A Partitioner can cut the link from one node to another in one direction. Run never cuts a link twice.
@@ -154,7 +152,7 @@ func (p Plan) steps() []step {
 	for i, e := range p.Events {
 		steps = append(steps, step{at: e.At, order: 2, event: i}, step{at: e.End(), order: 0, event: i})
 	}
-	sorting.Stable(steps, func(a, b step) int {
+	slices.SortStableFunc(steps, func(a, b step) int {
 		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.order, b.order))
 	})
 	return steps

@@ -10,7 +10,6 @@ import (
 
 	"github.com/google/pprof/profile"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -118,7 +117,7 @@ func Moves(s *Series) []Move {
 			moves = slices.DeleteFunc(moves, func(m Move) bool { return slices.Contains(same[1:], m.Unit) })
 		}
 	}
-	sorting.Func(moves, func(a, b Move) int {
+	slices.SortFunc(moves, func(a, b Move) int {
 		return cmp.Or(-cmp.Compare(math.Abs(math.Log1p(float64(a.Effect))), math.Abs(math.Log1p(float64(b.Effect)))), cmp.Compare(a.Unit, b.Unit))
 	})
 	return moves
@@ -162,7 +161,7 @@ func Costs(base, head Profile, value, module string) ([]Cost, error) {
 			list = append(list, Cost{name, max(b.sum, 0), max(h.sum, 0)})
 		}
 	}
-	sorting.Func(list, func(a, b Cost) int {
+	slices.SortFunc(list, func(a, b Cost) int {
 		return cmp.Or(-cmp.Compare(math.Abs(a.Head-a.Base), math.Abs(b.Head-b.Base)), cmp.Compare(a.Function, b.Function))
 	})
 	return list[:min(len(list), maxCosts)], nil

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
@@ -23,7 +23,7 @@ func confirm(list []*retest, rows int) {
 	for _, s := range list {
 		estimates[s] = signedRankEstimate(s.ratios)
 	}
-	sorting.Stable(list, func(a, b *retest) int { return cmp.Compare(estimates[a].P, estimates[b].P) })
+	slices.SortStableFunc(list, func(a, b *retest) int { return cmp.Compare(estimates[a].P, estimates[b].P) })
 	sure := true
 	for i, s := range list {
 		r, e := s.row, estimates[s]

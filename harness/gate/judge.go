@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
@@ -293,7 +292,7 @@ func (s *Series) floor(u unit) Share {
 			off = append(off, math.Abs(u.logRatio(middle, v)))
 		}
 	}
-	sorting.Ordered(off)
+	slices.Sort(off)
 	own := 0.0
 	if len(off) > 1 {
 		own = math.Expm1(off[len(off)-2]) // the largest deviation may be an outlier

@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
 
@@ -94,7 +93,7 @@ func (s *Series) logRatios(u unit, stages ...Stage) []float64 {
 func (u unit) layoutRatios(groups [][]Pair) (d []float64) {
 	for _, group := range groups {
 		if ratios := u.pairRatios(group); len(ratios) > 0 {
-			sorting.Ordered(ratios)
+			slices.Sort(ratios)
 			d = append(d, stats.Median(ratios))
 		}
 	}

@@ -1,10 +1,10 @@
 package gate
 
 import (
+	"maps"
 	"math"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -108,7 +108,7 @@ func (s *Series) units() []unit {
 			}
 		}
 	}
-	for _, name := range sorting.Keys(s.Better) {
+	for _, name := range slices.Sorted(maps.Keys(s.Better)) {
 		if has(name) && !slices.ContainsFunc(builtIn, func(u unit) bool { return u.name == name }) {
 			list = append(list, s.customUnit(name))
 		}

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // WorstFirst returns a sorted copy of rows for a reader: regressions first, then possible ones and those that could
@@ -24,7 +22,7 @@ func WorstFirst(rows []*Row) []*Row {
 		}
 	}
 	list := slices.Clone(rows)
-	sorting.Stable(list, func(a, b *Row) int {
+	slices.SortStableFunc(list, func(a, b *Row) int {
 		return cmp.Or(a.sortGroup()-b.sortGroup(), cmp.Compare(worst[of(b)], worst[of(a)]), cmp.Compare(a.Package, b.Package), cmp.Compare(a.Benchmark, b.Benchmark))
 	})
 	return list

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 )
 
@@ -103,7 +102,7 @@ func (s *Store) Annotations() ([]Annotation, error) {
 		}
 		list = append(list, a)
 	}
-	sorting.Stable(list, func(a, b Annotation) int { return a.Time.Compare(b.Time) })
+	slices.SortStableFunc(list, func(a, b Annotation) int { return a.Time.Compare(b.Time) })
 	return list, errors.Join(problems...)
 }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // Schema is the version of the store's files. It rises when the meaning of a field changes.
@@ -138,7 +137,7 @@ func NewRun(processes map[string]artifact.Environment) (Run, error) {
 	if len(list) == 0 {
 		return Run{}, errors.New("no environment among the artifacts: expected those of go test -artifacts")
 	}
-	sorting.Func(list, func(a, b artifact.Environment) int {
+	slices.SortFunc(list, func(a, b artifact.Environment) int {
 		if c := a.Start.Compare(b.Start); c != 0 {
 			return c
 		}

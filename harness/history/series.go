@@ -13,7 +13,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/unitname"
 	"github.com/phantomdb/phantomdb/harness/measure"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -144,7 +143,7 @@ func gatherSeries(runs []Stored, choice Choice) []*Series {
 			}
 		}
 	}
-	sorting.Stable(list, func(a, b *Series) int { return cmp.Or(a.compare(b.Key), strings.Compare(a.Machine, b.Machine)) })
+	slices.SortStableFunc(list, func(a, b *Series) int { return cmp.Or(a.compare(b.Key), strings.Compare(a.Machine, b.Machine)) })
 	return list
 }
 

@@ -1,11 +1,11 @@
 package history
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -178,7 +178,7 @@ func shiftAt(xs []float64, at int) (shift, standardError float64) {
 
 // sorted returns the runs in the order of time, and the slowness of each.
 func (m *machineSpeed) sorted() (runs []string, slowness []float64) {
-	runs = sorting.Keys(m.slowness)
+	runs = slices.Sorted(maps.Keys(m.slowness))
 	for _, run := range runs {
 		slowness = append(slowness, m.slowness[run])
 	}

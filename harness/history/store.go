@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -143,7 +142,7 @@ func (s *Store) list() ([]runLocation, []results.Problem, error) {
 	for _, k := range found {
 		all = append(all, k)
 	}
-	sorting.Func(all, func(a, b runLocation) int { return cmp.Compare(a.id, b.id) })
+	slices.SortFunc(all, func(a, b runLocation) int { return cmp.Compare(a.id, b.id) })
 	return all, problems, nil
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/unitname"
 	"github.com/phantomdb/phantomdb/harness/measure"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -172,7 +171,7 @@ func Analyse(runs []Stored, notes []Annotation, choice Choice) *Trend {
 		}
 	}
 	t.setLabels()
-	sorting.Stable(t.Changes, func(a, b Change) int {
+	slices.SortStableFunc(t.Changes, func(a, b Change) int {
 		return cmp.Or(slices.Index(states, a.State)-slices.Index(states, b.State), b.Time.Compare(a.Time))
 	})
 	return t

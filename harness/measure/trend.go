@@ -2,8 +2,8 @@ package measure
 
 import (
 	"math"
+	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
 
@@ -47,7 +47,7 @@ func TheilSen(xs, ys []float64, confidence float64) (t Trend, ok bool) {
 	if len(slopes) == 0 {
 		return Trend{}, false
 	}
-	sorting.Ordered(slopes)
+	slices.Sort(slopes)
 	// The variance of Kendall's S without ties.
 	deviation := math.Sqrt(float64(n) * float64(n-1) * float64(2*n+5) / 18)
 	normal := stats.Normal(confidence)

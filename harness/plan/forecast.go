@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -52,7 +52,7 @@ func ReadLoads(r io.Reader) ([]Load, error) {
 	if err := lines.Err(); err != nil {
 		return nil, err
 	}
-	sorting.Stable(list, func(a, b Load) int { return a.At.Compare(b.At) })
+	slices.SortStableFunc(list, func(a, b Load) int { return a.At.Compare(b.At) })
 	return list, nil
 }
 
@@ -138,7 +138,7 @@ func (f *Forecast) backtest() float64 {
 	if len(off) == 0 {
 		return math.NaN()
 	}
-	sorting.Ordered(off)
+	slices.Sort(off)
 	return off[len(off)/2]
 }
 

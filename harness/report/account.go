@@ -12,7 +12,6 @@ import (
 	"github.com/google/pprof/profile"
 
 	"github.com/phantomdb/phantomdb/harness/internal/accounting"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/page/flamegraph"
 )
@@ -102,7 +101,7 @@ func readProfile(path string) (*profile.Profile, error) {
 // bySize returns the states, the largest first, without those that would read as 0 %.
 func (t timeAccount) bySize() []accounting.Segment {
 	list := slices.DeleteFunc(slices.Clone(t.States), func(s accounting.Segment) bool { return s.Share < 0.005 })
-	sorting.Stable(list, func(a, b accounting.Segment) int { return cmp.Compare(b.Share, a.Share) })
+	slices.SortStableFunc(list, func(a, b accounting.Segment) int { return cmp.Compare(b.Share, a.Share) })
 	return list
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -116,7 +115,7 @@ func (b *builder) addAdvice(rows []row, chosen map[string]bool) error {
 	}
 	for _, rule := range advice.Rules() {
 		if list := found[rule.Name]; list != nil {
-			sorting.Stable(list, func(x, y Advised) int {
+			slices.SortStableFunc(list, func(x, y Advised) int {
 				// Measurements with evidence against them come last.
 				if d := len(x.Against) - len(y.Against); d != 0 {
 					return d

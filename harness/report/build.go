@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/measure"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -156,7 +155,7 @@ func (b *builder) judge() {
 		b.judged[e.Case] = true
 		b.model.Baselines = append(b.model.Baselines, e)
 	}
-	sorting.Stable(b.model.Baselines, func(x, y Expectation) int {
+	slices.SortStableFunc(b.model.Baselines, func(x, y Expectation) int {
 		return cmp.Or(slices.Index(verdictOrder, x.Verdict)-slices.Index(verdictOrder, y.Verdict),
 			slices.Index(kindOrder, x.Kind)-slices.Index(kindOrder, y.Kind))
 	})

@@ -2,12 +2,12 @@ package report
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/measure"
 	"github.com/phantomdb/phantomdb/harness/results"
@@ -57,7 +57,7 @@ func (b *builder) bindArtifacts() {
 			b.lost++
 		}
 	}
-	for _, c := range sorting.Keys(commits) {
+	for _, c := range slices.Sorted(maps.Keys(commits)) {
 		b.model.Commits = append(b.model.Commits, c+[]string{"", "", " with changes", ", in part with changes"}[commits[c]])
 	}
 }

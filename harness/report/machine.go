@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // addMachineFacts adds a description of the machines from the artifacts.
@@ -20,7 +19,7 @@ func (b *builder) addMachineFacts() {
 	for _, e := range b.in.Artifacts.Environments {
 		list = append(list, e)
 	}
-	sorting.Func(list, func(x, y artifact.Environment) int { return cmp.Or(x.Start.Compare(y.Start), cmp.Compare(x.ID, y.ID)) })
+	slices.SortFunc(list, func(x, y artifact.Environment) int { return cmp.Or(x.Start.Compare(y.Start), cmp.Compare(x.ID, y.ID)) })
 	for i := range b.model.Machines {
 		m := &b.model.Machines[i]
 		// Go reads the processor's name from CPUID, and artifacts from the system, which may name a virtual processor

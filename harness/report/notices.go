@@ -3,9 +3,9 @@ package report
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -109,7 +109,7 @@ func precisionNotice(m *Model) string {
 	if len(spreads) == 0 {
 		return "The noise is unknown: " + need + "."
 	}
-	sorting.Ordered(spreads)
+	slices.Sort(spreads)
 	loud := 0
 	for _, s := range spreads {
 		if s > maxSpread {

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
@@ -64,7 +63,7 @@ func sortBySize(cases []Case) {
 		}
 		places[c.ID] = place{firsts[family], nodes}
 	}
-	sorting.Stable(cases, func(a, b Case) int {
+	slices.SortStableFunc(cases, func(a, b Case) int {
 		return cmp.Or(places[a.ID].family-places[b.ID].family, places[a.ID].nodes-places[b.ID].nodes)
 	})
 }
@@ -192,7 +191,7 @@ func (s scalingStudy) chart() *scalingChart {
 			sizes, highest = append(sizes, p.Nodes), max(highest, float64(p.Nodes)*max(p.Efficiency, 1))
 		}
 	}
-	sorting.Ordered(sizes)
+	slices.Sort(sizes)
 	sizes = slices.Compact(sizes)
 	largest := float64(sizes[len(sizes)-1])
 	x := func(nodes float64) string {

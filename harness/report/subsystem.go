@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // module is the module of packages without a full path.
@@ -80,7 +79,7 @@ func (b *builder) sortSubsystems() {
 		}
 		return i
 	}
-	sorting.Stable(b.model.Floors, func(x, y Subsystem) int { return place(x.Name) - place(y.Name) })
+	slices.SortStableFunc(b.model.Floors, func(x, y Subsystem) int { return place(x.Name) - place(y.Name) })
 	for i := range b.model.Floors {
 		for k := range b.model.Floors[i].Benchmarks {
 			sortBySize(b.model.Floors[i].Benchmarks[k].Cases)

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/baseline"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -61,7 +60,7 @@ func grids(x *Benchmark) []grid {
 			}
 		}
 	}
-	sorting.Stable(units[latencyGroup], func(a, b string) int {
+	slices.SortStableFunc(units[latencyGroup], func(a, b string) int {
 		return slices.Index(latencyUnits, a) - slices.Index(latencyUnits, b)
 	})
 	rest := units[otherGroup]

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
@@ -96,8 +95,8 @@ func GateOf(cases []Case) Command {
 	for _, c := range cases {
 		packages, patterns = append(packages, packageArgument(c.Package)), append(patterns, benchPattern(c.Name))
 	}
-	sorting.Ordered(packages)
-	sorting.Ordered(patterns)
+	slices.Sort(packages)
+	slices.Sort(patterns)
 	return Command{Args: program.Args("gate",
 		"--packages="+strings.Join(slices.Compact(packages), ","), "--bench="+strings.Join(slices.Compact(patterns), "|"))}
 }

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -194,7 +193,7 @@ func (g *candidateCurve) curve(tree *artifact.Tree) *Curve {
 		s.Uses = resourceUses(c, row, tree)
 		c.Steps = append(c.Steps, s)
 	}
-	sorting.Func(c.Steps, func(a, b *Step) int { return cmp.Compare(a.Size, b.Size) })
+	slices.SortFunc(c.Steps, func(a, b *Step) int { return cmp.Compare(a.Size, b.Size) })
 	c.compareSteps()
 	return c
 }

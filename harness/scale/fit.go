@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
 
@@ -104,10 +103,10 @@ func medianPerSize(points []Point) ([]Point, error) {
 	}
 	var list []Point
 	for n, values := range bySize {
-		sorting.Ordered(values)
+		slices.Sort(values)
 		list = append(list, Point{n, (values[len(values)/2] + values[(len(values)-1)/2]) / 2})
 	}
-	sorting.Func(list, func(a, b Point) int { return cmp.Compare(a.N, b.N) })
+	slices.SortFunc(list, func(a, b Point) int { return cmp.Compare(a.N, b.N) })
 	return list, nil
 }
 
@@ -132,7 +131,7 @@ func (f *Fit) interval(value func(Law) float64) Range {
 	for i, l := range f.laws {
 		values[i] = value(l)
 	}
-	sorting.Ordered(values)
+	slices.Sort(values)
 	tail := len(values) / 40
 	return Range{values[tail], values[len(values)-1-tail]}
 }

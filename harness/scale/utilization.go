@@ -3,10 +3,10 @@ package scale
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -70,7 +70,7 @@ func resourceUses(c *Curve, row *results.Row, tree *artifact.Tree) []Use {
 	for resource, values := range shares {
 		list = append(list, Use{resource, results.Summarize(values).Median, evidence[resource]})
 	}
-	sorting.Func(list, func(a, b Use) int {
+	slices.SortFunc(list, func(a, b Use) int {
 		return cmp.Or(cmp.Compare(b.Share, a.Share), cmp.Compare(a.Resource, b.Resource))
 	})
 	return list

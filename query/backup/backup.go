@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/internal/base/archive"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
@@ -328,7 +327,7 @@ func (t *backupRun) newManifest() *Manifest {
 		Format: Format, Name: nameAfter(t.lastName, at), Cluster: s.Cluster, ClusterFormat: s.Format, Database: t.options.Database, At: s.At, Time: at,
 		Shards: s.Shards, Catalog: s.Catalog, Stored: t.progress.Stored,
 	}
-	sorting.Func(t.storedRanges, compareStarts)
+	slices.SortFunc(t.storedRanges, compareStarts)
 	for _, r := range t.storedRanges {
 		m.Rows, m.Bytes = m.Rows+r.Rows, m.Bytes+r.Bytes
 		if n := len(m.Ranges); n > 0 && r.Rows == 0 && m.Ranges[n-1].Rows == 0 && bytes.Equal(m.Ranges[n-1].End, r.Start) {

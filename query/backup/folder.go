@@ -17,8 +17,6 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // blockName returns the path of a block relative to the folder or archive, with slashes.
@@ -147,7 +145,7 @@ func (f *Folder) Names() (names []string, err error) {
 	for i, name := range names {
 		names[i] = strings.TrimSuffix(name, manifestSuffix)
 	}
-	sorting.Ordered(names)
+	slices.Sort(names)
 	return names, nil
 }
 

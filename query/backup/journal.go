@@ -8,9 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
-
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // journalName is the journal's file, which only exists during a backup and after an interrupted one.
@@ -80,7 +79,7 @@ func (f *Folder) readJournal() ([]Range, error) {
 				some = append(some, r)
 			}
 		}
-		sorting.Func(some, compareStarts)
+		slices.SortFunc(some, compareStarts)
 		list = overlay(list, some)
 	}
 	return list, nil

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -121,6 +120,6 @@ func (s *Schema) AccessFor(owner uint32, k ObjectKind, namespace string) *Access
 		a = a.Grant(k, g)
 	}
 	list := slices.Clone(a.List(k))
-	sorting.Stable(list, func(a, b Grant) int { return cmp.Or(cmp.Compare(a.To, b.To), cmp.Compare(a.By, b.By)) })
+	slices.SortStableFunc(list, func(a, b Grant) int { return cmp.Or(cmp.Compare(a.To, b.To), cmp.Compare(a.By, b.By)) })
 	return &Access{Owner: owner, Grants: list}
 }

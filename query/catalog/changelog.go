@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/catalogedit"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/txn"
@@ -78,7 +77,7 @@ func (r *Root) changedKeys(ctx context.Context, tx *txn.Tx, from, to uint64) (ke
 			return nil, false, nil
 		}
 	}
-	sorting.Ordered(keys)
+	slices.Sort(keys)
 	return slices.Compact(keys), from == to, nil
 }
 
@@ -131,7 +130,7 @@ func (s *Schema) AfterCommit(ctx context.Context, tx *txn.Tx, log *catalogedit.L
 	for i, e := range log.Edits {
 		keys[i] = s.root.prefix + e.Key
 	}
-	sorting.Ordered(keys)
+	slices.Sort(keys)
 	keys, gap := slices.Compact(keys), s.log+"\x00"
 	for _, key := range keys {
 		row := s.log + key[len(s.root.prefix):]

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 )
 
@@ -120,7 +119,7 @@ func (s *Schema) ReferencesTo(table string) []Referrer {
 			}
 		}
 	}
-	sorting.Func(list, func(a, b Referrer) int { return cmp.Or(cmp.Compare(a.From.ID, b.From.ID), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(list, func(a, b Referrer) int { return cmp.Or(cmp.Compare(a.From.ID, b.From.ID), cmp.Compare(a.ID, b.ID)) })
 	return list
 }
 

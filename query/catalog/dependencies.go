@@ -9,7 +9,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/base/routine"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/base/typeinfo"
 	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/query/internal/types/plpgsql"
@@ -231,7 +230,7 @@ func (c *collector) addBody(f *Function) {
 			candidates = append(candidates, o)
 		}
 	}
-	sorting.Func(candidates, func(a, b *Function) int { return cmp.Compare(a.Number, b.Number) })
+	slices.SortFunc(candidates, func(a, b *Function) int { return cmp.Compare(a.Number, b.Number) })
 	isCreated := func(a Argument) bool { return a.Type.Definition != "" }
 	for _, o := range candidates {
 		if !slices.ContainsFunc(o.Args, isCreated) || slices.ContainsFunc(c.Types, o.HasType) {

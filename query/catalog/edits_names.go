@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/catalogedit"
 	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 )
@@ -61,8 +60,8 @@ func (s *Schema) NameLocks(committed *Schema, edits []catalogedit.Edit) (exclusi
 		exclusive = add(add(add(exclusive, []objectName{name}, nil), before, after), after, before)
 		shared = add(shared, s.namesUsedBy(name, qualified, committed.Table(qualified)), nil)
 	}
-	sorting.Ordered(exclusive)
-	sorting.Ordered(shared)
+	slices.Sort(exclusive)
+	slices.Sort(shared)
 	exclusive = slices.Compact(exclusive)
 	return exclusive, slices.DeleteFunc(slices.Compact(shared), func(key string) bool {
 		_, found := slices.BinarySearch(exclusive, key)

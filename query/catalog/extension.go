@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/base/routine"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/types/extension"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -41,7 +40,7 @@ func (s *Schema) addExtension(e *Extension) { setInCopy(&s.extensions, &s.Extens
 
 // AllExtensions returns the extensions in the order of their creation.
 func (s *Schema) AllExtensions() []*Extension {
-	return sorting.Collect(maps.Values(s.Extensions), func(a, b *Extension) int { return cmp.Compare(a.Number, b.Number) })
+	return slices.SortedStableFunc(maps.Values(s.Extensions), func(a, b *Extension) int { return cmp.Compare(a.Number, b.Number) })
 }
 
 // AlterExtension replaces the definition of an extension, but not of its members.

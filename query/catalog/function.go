@@ -10,7 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/base/routine"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -226,7 +225,7 @@ func (s *Schema) FunctionsNamed(namespace, name string) (list []*Function) {
 			}
 		}
 	}
-	sorting.Stable(list, func(a, b *Function) int { return strings.Compare(a.Signature(), b.Signature()) })
+	slices.SortStableFunc(list, func(a, b *Function) int { return strings.Compare(a.Signature(), b.Signature()) })
 	return list
 }
 

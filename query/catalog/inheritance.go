@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/partition"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/txn"
@@ -108,7 +107,7 @@ func (s *Schema) Children(t *Table) []*Table {
 	if !t.IsParent() {
 		return nil
 	}
-	return sorting.Collect(s.TablesWith(schemaindex.Parent.Text(t.QualifiedName())), func(a, b *Table) int { return cmp.Compare(a.number(), b.number()) })
+	return slices.SortedStableFunc(s.TablesWith(schemaindex.Parent.Text(t.QualifiedName())), func(a, b *Table) int { return cmp.Compare(a.number(), b.number()) })
 }
 
 // Descendants returns the children of a table, their children and so on, each once.

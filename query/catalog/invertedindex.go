@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/inverted"
 	"github.com/phantomdb/phantomdb/query/internal/schema/opclass"
 	"github.com/phantomdb/phantomdb/query/row"
@@ -62,7 +61,7 @@ func (x *Index) tokensOf(values []value.Value) (list []string) {
 	for position, column := range x.Columns {
 		list = x.InvertedColumn(position).AppendTokens(list, values[column])
 	}
-	sorting.Ordered(list)
+	slices.Sort(list)
 	return slices.Compact(list)
 }
 

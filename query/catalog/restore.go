@@ -6,11 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/catalogedit"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -254,7 +254,7 @@ func (b Backup) database(name string) (*Database, error) {
 	}
 	db := all[name]
 	if db == nil {
-		return nil, sqlstate.New(sqlstate.UndefinedDatabase, "the backup has no database %q; available: %s", name, strings.Join(sorting.Keys(all), ", "))
+		return nil, sqlstate.New(sqlstate.UndefinedDatabase, "the backup has no database %q; available: %s", name, strings.Join(slices.Sorted(maps.Keys(all)), ", "))
 	}
 	return db, nil
 }
@@ -262,12 +262,12 @@ func (b Backup) database(name string) (*Database, error) {
 // EachTable calls visit for the tables of all databases in the backup, in the order of their names. It omits views.
 func (b Backup) EachTable(visit func(database string, t *Table)) error {
 	all, err := b.databases()
-	for _, name := range sorting.Keys(all) {
+	for _, name := range slices.Sorted(maps.Keys(all)) {
 		tables, err := b.tables(all[name].Root())
 		if err != nil {
 			return err
 		}
-		sorting.Func(tables, func(a, b *Table) int { return strings.Compare(a.QualifiedName(), b.QualifiedName()) })
+		slices.SortFunc(tables, func(a, b *Table) int { return strings.Compare(a.QualifiedName(), b.QualifiedName()) })
 		for _, t := range tables {
 			if !t.IsView() {
 				visit(name, t)

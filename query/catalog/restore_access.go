@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -190,7 +189,7 @@ func (b Backup) requireOwners(ctx context.Context, tx *txn.Tx, objects map[uint3
 		return err
 	}
 	var missing []string
-	for _, oid := range sorting.Keys(objects) {
+	for _, oid := range slices.Sorted(maps.Keys(objects)) {
 		if role := from.Get(oid); role != nil && !role.Superuser && to.Find(role.Name) == nil {
 			missing = append(missing, role.Name+" (owner of "+objects[oid]+")")
 		}

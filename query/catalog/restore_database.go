@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -76,7 +75,7 @@ func (b Backup) ReserveDatabase(ctx context.Context, tx *txn.Tx, name, as string
 	for _, q := range sequences {
 		ids = append(ids, q.ID)
 	}
-	sorting.Ordered(ids)
+	slices.Sort(ids)
 	ids = slices.Compact(ids)
 	start, err := allocateIDBlocks(ctx, tx, 0, len(ids)/idsPerBlock+1)
 	if err != nil {

@@ -10,7 +10,6 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/query/internal/types/plpgsql"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -86,7 +85,7 @@ func (s *Schema) missingFor(backup *Schema, t *Table, together []string) (*missi
 		}
 		m.Functions, owners[f] = append(m.Functions, f), f.Kind()+" "+f.SchemaName()+"."+f.Name
 	}
-	for _, owner := range sorting.Collect(maps.Keys(owners), func(a, b sqlOwner) int { return strings.Compare(owners[a], owners[b]) }) {
+	for _, owner := range slices.SortedStableFunc(maps.Keys(owners), func(a, b sqlOwner) int { return strings.Compare(owners[a], owners[b]) }) {
 		for _, name := range backup.relationsUsedBy(owner) {
 			q := backup.Sequence(name)
 			isOwn := q != nil && slices.ContainsFunc(t.Sequences, func(o OwnedSequence) bool { return o.Sequence == q.ID })

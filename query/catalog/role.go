@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -169,7 +168,7 @@ func (r *Roles) ForAll() *Role {
 // All returns all roles in the order of their OIDs.
 func (r *Roles) All() []*Role {
 	list := slices.DeleteFunc(append(slices.Collect(maps.Values(r.byOID)), r.first()), func(role *Role) bool { return role.OID == allRoles })
-	sorting.Func(list, func(a, b *Role) int { return int(a.OID) - int(b.OID) })
+	slices.SortFunc(list, func(a, b *Role) int { return int(a.OID) - int(b.OID) })
 	return list
 }
 

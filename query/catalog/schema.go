@@ -5,9 +5,8 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"sync/atomic"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/catalogedit"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -48,8 +47,8 @@ type Schema struct {
 	overloads  copyOnWrite
 	byName     map[string]*[]*Function // see Overloads
 	// The indexes may be those of an earlier version: see updateIndex.
-	tableIndex    atomicptr.Pointer[relationIndex[Table]]
-	sequenceIndex atomicptr.Pointer[relationIndex[Sequence]]
+	tableIndex    atomic.Pointer[relationIndex[Table]]
+	sequenceIndex atomic.Pointer[relationIndex[Sequence]]
 
 	root        *Root            // of the database, nil: the first one
 	log         string           // the prefix of the log rows of changes to the loaded version; empty: they are not logged
@@ -99,7 +98,7 @@ func (s *Schema) TablesByName(keep func(*Table) bool) (list []*Table) {
 			list = append(list, t)
 		}
 	}
-	sorting.Func(list, func(a, b *Table) int { return cmp.Compare(a.QualifiedName(), b.QualifiedName()) })
+	slices.SortFunc(list, func(a, b *Table) int { return cmp.Compare(a.QualifiedName(), b.QualifiedName()) })
 	return list
 }
 

@@ -5,8 +5,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"sync/atomic"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -59,8 +59,8 @@ type relationIndex[T any] struct {
 }
 
 // updateIndex makes latest the index of relations, and returns it. That is nil if the map is not in use.
-func updateIndex[T any](latest *atomicptr.Pointer[relationIndex[T]], relations persistentMap[T]) *relationIndex[T] {
-	old := atomicptr.Load(latest)
+func updateIndex[T any](latest *atomic.Pointer[relationIndex[T]], relations persistentMap[T]) *relationIndex[T] {
+	old := latest.Load()
 	if relations.root == nil || (old != nil && old.relations == relations) {
 		return old
 	}
@@ -76,7 +76,7 @@ func updateIndex[T any](latest *atomicptr.Pointer[relationIndex[T]], relations p
 		editor.Replace(name, removed, added)
 	})
 	next := &relationIndex[T]{editor.Index, relations}
-	atomicptr.Store(latest, next)
+	latest.Store(next)
 	return next
 }
 
@@ -85,11 +85,11 @@ const usualTerms = 32
 
 // shareIndexes gives s the indexes of another version. It updates them there, or else each of its successors would repeat that work.
 func (s *Schema) shareIndexes(other *Schema) {
-	atomicptr.Store(&s.tableIndex, updateIndex(&other.tableIndex, other.tables))
-	atomicptr.Store(&s.sequenceIndex, updateIndex(&other.sequenceIndex, other.sequences))
+	s.tableIndex.Store(updateIndex(&other.tableIndex, other.tables))
+	s.sequenceIndex.Store(updateIndex(&other.sequenceIndex, other.sequences))
 }
 
-func search[T any](latest *atomicptr.Pointer[relationIndex[T]], relations persistentMap[T], plain map[string]*T, term schemaindex.Term, yield func(*T) bool) {
+func search[T any](latest *atomic.Pointer[relationIndex[T]], relations persistentMap[T], plain map[string]*T, term schemaindex.Term, yield func(*T) bool) {
 	if x := updateIndex(latest, relations); x != nil {
 		x.index.Find(term, func(name string) bool { return yield(getObject(relations, nil, name)) })
 		return
@@ -98,7 +98,7 @@ func search[T any](latest *atomicptr.Pointer[relationIndex[T]], relations persis
 	eachObject(relations, plain, func(r *T) bool { return !slices.Contains(appendTerms(buffer, r, term.Kind), term) || yield(r) })
 }
 
-func appendTexts[T any](list []string, latest *atomicptr.Pointer[relationIndex[T]], relations persistentMap[T], plain map[string]*T, kind schemaindex.Kind, prefix string) []string {
+func appendTexts[T any](list []string, latest *atomic.Pointer[relationIndex[T]], relations persistentMap[T], plain map[string]*T, kind schemaindex.Kind, prefix string) []string {
 	if x := updateIndex(latest, relations); x != nil {
 		return x.index.AppendTexts(list, kind, prefix)
 	}

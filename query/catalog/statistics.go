@@ -15,7 +15,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -130,7 +129,7 @@ func (a *AllStatistics) toRead(changed []uint32, wanted []*Table) []uint32 {
 }
 
 func (r *Root) statisticsKeys(ids []uint32) (keys []string) {
-	sorting.Ordered(ids)
+	slices.Sort(ids)
 	for _, id := range slices.Compact(ids) {
 		keys = append(keys, r.statisticsKey(&Table{ID: id}))
 	}

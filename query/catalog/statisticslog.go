@@ -4,8 +4,8 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -30,7 +30,7 @@ func (r *Root) logStatistics(ctx context.Context, tx *txn.Tx, ids ...uint32) err
 		return err
 	}
 	entry := binary.BigEndian.AppendUint64(nil, epoch+1)
-	sorting.Ordered(ids)
+	slices.Sort(ids)
 	for _, id := range ids {
 		entry = binary.BigEndian.AppendUint32(entry, id)
 	}

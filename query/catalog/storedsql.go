@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/txn"
@@ -156,7 +155,7 @@ func (s *Schema) findSQL(tables iter.Seq[*Table], test func(sql string) bool) (l
 		owner = StoredSQL{Function: f}
 		f.eachSQL(visit)
 	}
-	sorting.Stable(list, func(a, b StoredSQL) int { return cmp.Compare(a.order(), b.order()) })
+	slices.SortStableFunc(list, func(a, b StoredSQL) int { return cmp.Compare(a.order(), b.order()) })
 	return list
 }
 
@@ -205,7 +204,7 @@ func (s *Schema) ReplaceSQL(tx *txn.Tx, parts []StoredSQL, rewrite func(StoredSQ
 			}
 		}
 	}
-	for _, old := range sorting.Collect(maps.Keys(tables), func(a, b *Table) int { return cmp.Compare(a.ID, b.ID) }) {
+	for _, old := range slices.SortedStableFunc(maps.Keys(tables), func(a, b *Table) int { return cmp.Compare(a.ID, b.ID) }) {
 		if next, err = next.Alter(tx, old, tables[old]); err != nil {
 			return nil, err
 		}

@@ -3,8 +3,6 @@ package catalog
 import (
 	"slices"
 	"strings"
-
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // A Trigger runs a function when a statement changes rows of its table.
@@ -60,7 +58,7 @@ func (t *Table) TriggersFor(e Event, before, eachRow bool, sets []int) (list []*
 			list = append(list, g)
 		}
 	}
-	sorting.Func(list, func(a, b *Trigger) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(list, func(a, b *Trigger) int { return strings.Compare(a.Name, b.Name) })
 	return list
 }
 

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -223,7 +222,7 @@ func (s *Schema) DefaultOf(c *Column) string {
 
 // AllTypes returns the types in the order of their creation.
 func (s *Schema) AllTypes() []*Type {
-	return sorting.Collect(maps.Values(s.Types), func(a, b *Type) int { return cmp.Compare(a.Number, b.Number) })
+	return slices.SortedStableFunc(maps.Values(s.Types), func(a, b *Type) int { return cmp.Compare(a.Number, b.Number) })
 }
 
 // newNumber allocates the Number of a new object from a counter in s. The schema must be a new version.

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -155,6 +154,6 @@ func Names() (list []string) {
 	for name := range windows {
 		list = append(list, name)
 	}
-	sorting.Ordered(list)
+	slices.Sort(list)
 	return list
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/types/timezone"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -59,7 +58,7 @@ var patternsByLength = func() (list []string) {
 	for word := range timePatterns {
 		list = append(list, word)
 	}
-	sorting.Func(list, func(a, b string) int { return len(b) - len(a) })
+	slices.SortFunc(list, func(a, b string) int { return len(b) - len(a) })
 	return list
 }()
 

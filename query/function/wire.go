@@ -3,12 +3,12 @@ package function
 import (
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/phantomdb/phantomdb/query/internal/base/released"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -101,21 +101,21 @@ func decodeFunction[F any](f *F, b []byte, all map[string][]*F) error {
 
 // WireIDs returns the identifiers of all functions, by name.
 func WireIDs() (list []string) {
-	for _, name := range sorting.Keys(scalars) {
+	for _, name := range slices.Sorted(maps.Keys(scalars)) {
 		for _, f := range scalars[name] {
 			if f.Name == name { // not an alias
 				list = append(list, f.Wire())
 			}
 		}
 	}
-	for _, name := range sorting.Keys(aggregates) {
+	for _, name := range slices.Sorted(maps.Keys(aggregates)) {
 		for _, a := range aggregates[name] {
 			if a.Name == name {
 				list = append(list, a.Wire())
 			}
 		}
 	}
-	for _, name := range sorting.Keys(windows) {
+	for _, name := range slices.Sorted(maps.Keys(windows)) {
 		list = append(list, "window "+name)
 	}
 	return list

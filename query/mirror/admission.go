@@ -7,7 +7,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/internal/base/dictionary"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // The benefit of a column is the work that it saves a scan, for each of its bytes, divided by the time between its scans. That time comes
@@ -150,7 +149,7 @@ func (e *evictor) listVictims(below float64) {
 		}
 		m.mu.RUnlock()
 	}
-	sorting.Func(e.victims, func(a, b victim) int { return cmp.Compare(a.benefit, b.benefit) })
+	slices.SortFunc(e.victims, func(a, b victim) int { return cmp.Compare(a.benefit, b.benefit) })
 }
 
 // evict removes a component from the last group that has it, and reports whether there was one. Loads begin with the first group, so the
@@ -199,7 +198,7 @@ func (c *Cache) trimDeltas() {
 		}
 		m.mu.RUnlock()
 	}
-	sorting.Func(changed, func(a, b changedGroup) int { return cmp.Compare(b.bytes, a.bytes) })
+	slices.SortFunc(changed, func(a, b changedGroup) int { return cmp.Compare(b.bytes, a.bytes) })
 	for _, g := range changed {
 		if c.deltas.free() >= c.deltas.limit/8 {
 			return

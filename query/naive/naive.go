@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -398,7 +397,7 @@ func sortRows(e *evaluator, in [][]value.Value, ids []plan.ID, keys []plan.Key) 
 			items[i].by = append(items[i].by, v)
 		}
 	}
-	sorting.Stable(items, func(a, b item) int {
+	slices.SortStableFunc(items, func(a, b item) int {
 		for i, k := range keys {
 			if c := compareValues(a.by[i], b.by[i], k); c != 0 {
 				return c

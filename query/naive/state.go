@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -62,7 +61,7 @@ func (s *state) add(e *evaluator) error {
 // result sorts and adds the buffered rows, and returns the value of the aggregate.
 func (s *state) result() (value.Value, error) {
 	n := len(s.agg.Args)
-	sorting.Stable(s.later, func(a, b []value.Value) int {
+	slices.SortStableFunc(s.later, func(a, b []value.Value) int {
 		for i, k := range s.agg.Order {
 			if c := compareValues(a[n+i], b[n+i], k); c != 0 {
 				return c

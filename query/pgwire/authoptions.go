@@ -2,8 +2,6 @@ package pgwire
 
 import (
 	"crypto/tls"
-
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 )
 
 // authOptions are the options for authentication: those of Options until SetAccess is called.
@@ -39,6 +37,6 @@ func (s *Server) SetAccess(config *tls.Config, password func(user string) (Secre
 			return err
 		}
 	}
-	atomicptr.Store(&s.auth, newAuthOptions(o))
+	s.auth.Store(newAuthOptions(o))
 	return nil
 }

@@ -17,7 +17,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/state/settings"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -69,7 +68,7 @@ type conn struct {
 
 // newConn returns the state of a client's connection, with a random cancel key and the server's current authentication.
 func newConn(s *Server, id uint32, n net.Conn) *conn {
-	c := &conn{s: s, id: id, auth: atomicptr.Load(&s.auth), net: n}
+	c := &conn{s: s, id: id, auth: s.auth.Load(), net: n}
 	_, _ = rand.Read(c.key[:]) // never fails
 	c.ctx, c.cancel = context.WithCancel(s.ctx)
 	c.resetStream(n)

@@ -10,10 +10,11 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/base/scram"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // The SASL mechanisms. With the second one the client verifies that it talks to the owner of the server's certificate,
@@ -77,7 +78,7 @@ func (s Secret) String() string { return s.of.String() }
 // number of iterations, so that unknown users do not stand out. There must be at least one user.
 func Decoy(users map[string]Secret) Secret {
 	d, often, all := Secret{}, map[int]int{}, sha256.New()
-	for _, name := range sorting.Keys(users) {
+	for _, name := range slices.Sorted(maps.Keys(users)) {
 		u := users[name]
 		all.Write([]byte(name + " " + u.String() + "\n"))
 		if often[u.of.Iterations]++; often[u.of.Iterations] > often[d.of.Iterations] {

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/query"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/base/scram"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -77,7 +76,7 @@ var ErrTrust = errors.New("expected Options.Password for a listener that is not 
 type Server struct {
 	e      *query.Engine
 	o      Options
-	auth   atomicptr.Pointer[authOptions]
+	auth   atomic.Pointer[authOptions]
 	stats  counters
 	ctx    context.Context //nolint:containedctx // ends with the server; parent of the contexts of statements
 	cancel context.CancelFunc
@@ -106,7 +105,7 @@ func New(e *query.Engine, o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{e: e, o: o, listeners: map[net.Listener]bool{}, conns: map[uint32]*conn{}}
-	atomicptr.Store(&s.auth, newAuthOptions(o))
+	s.auth.Store(newAuthOptions(o))
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s, nil
 }
@@ -123,7 +122,7 @@ func (s *Server) Serve(l net.Listener) error {
 		s.mu.Unlock()
 		_ = l.Close()
 	}()
-	a := atomicptr.Load(&s.auth)
+	a := s.auth.Load()
 	if err := checkListener(l.Addr(), a.password); err != nil {
 		return err
 	}

@@ -17,9 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/phantomdb/phantomdb/query"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/base/scram"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
@@ -118,7 +116,7 @@ func (c *conn) clientOf(parameters map[string]string) query.Client {
 
 // HasUser implements query.UserList: it reports whether Options.Password knows a user.
 func (c *conn) HasUser(user string) bool {
-	a := atomicptr.Load(&c.s.auth)
+	a := c.s.auth.Load()
 	if a.password == nil {
 		return false
 	}
@@ -223,7 +221,7 @@ func (c *conn) negotiateVersion(code uint32, body []byte) (*pgproto3.StartupMess
 		}
 	}
 	if code != pgproto3.ProtocolVersion30 || unknown != nil {
-		sorting.Ordered(unknown)
+		slices.Sort(unknown)
 		// Despite its name the field has the whole version: libpq refuses one below 3.0.
 		c.out.send(&pgproto3.NegotiateProtocolVersion{NewestMinorProtocol: pgproto3.ProtocolVersion30, UnrecognizedOptions: unknown})
 	}

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // maxSuggestions bounds the names in a hint.
@@ -38,7 +36,7 @@ func closestNames(name string, candidates []string) []string {
 			list = append(list, near{c, by})
 		}
 	}
-	sorting.Func(list, func(a, b near) int { return cmp.Or(cmp.Compare(a.by, b.by), strings.Compare(a.name, b.name)) })
+	slices.SortFunc(list, func(a, b near) int { return cmp.Or(cmp.Compare(a.by, b.by), strings.Compare(a.name, b.name)) })
 	var names []string
 	for _, n := range slices.CompactFunc(list, func(a, b near) bool { return a.name == b.name }) {
 		if n.by == list[0].by && len(names) < maxSuggestions {

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -123,5 +122,5 @@ func columnGrants(a *catalog.Access, place int) (list []catalog.Grant) {
 		of := all[k]
 		all[k] = catalog.Grant{To: g.To, By: g.By, May: of.May | g.May&catalog.ColumnObject.All(), Options: of.Options | g.Options}
 	}
-	return sorting.Collect(maps.Values(all), func(a, b catalog.Grant) int { return cmp.Or(cmp.Compare(a.To, b.To), cmp.Compare(a.By, b.By)) })
+	return slices.SortedStableFunc(maps.Values(all), func(a, b catalog.Grant) int { return cmp.Or(cmp.Compare(a.To, b.To), cmp.Compare(a.By, b.By)) })
 }

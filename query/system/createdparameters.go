@@ -7,7 +7,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -126,7 +125,7 @@ func fillSignatureDepend(w *pgCatalog, add func(row)) {
 				add(dependency(self, address{"pg_class", tableOID(of), 0}, dependsNormally))
 			}
 		}
-		sorting.Ordered(oids)
+		slices.Sort(oids)
 		for _, oid := range slices.Compact(oids) {
 			if IsCreatedOID(oid) {
 				add(dependency(self, address{"pg_type", oid, 0}, dependsNormally))

@@ -5,7 +5,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/routine"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // An address identifies an object in pg_depend: the relation of pg_catalog that lists it, its OID, and a column number,
@@ -139,6 +138,6 @@ func (x *index) referencedColumns() []int {
 	if x.stored.Condition != "" {
 		list = append(list, x.of.columnsIn(x.stored.Condition)...)
 	}
-	sorting.Ordered(list)
+	slices.Sort(list)
 	return slices.Compact(list)
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -82,7 +81,7 @@ func fillInfoTriggers(w *pgCatalog, add func(row)) {
 	for _, t := range w.tables {
 		fired := map[[3]string]int{} // by event, timing and orientation
 		byName := func(a, b catalog.Trigger) int { return strings.Compare(a.Name, b.Name) }
-		for _, g := range sorting.Collect(slices.Values(t.Triggers), byName) {
+		for _, g := range slices.SortedStableFunc(slices.Values(t.Triggers), byName) {
 			when, each := triggerTiming(&g)
 			for _, e := range g.Events {
 				if e == catalog.Truncate { // the SQL standard has no such triggers

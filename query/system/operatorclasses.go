@@ -2,12 +2,12 @@ package system
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/opclass"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -114,7 +114,7 @@ func fillOperatorFamily(w *pgCatalog, add func(row)) {
 			names[family] = cmp.Or(names[family], cmp.Or(k.Info().Name, k.String())+"_ops")
 		}
 	}
-	for _, oid := range sorting.Keys(names) {
+	for _, oid := range slices.Sorted(maps.Keys(names)) {
 		add(row{"oid": oid, "opfmethod": opclass.FindMethod(opclass.BTree).OID, "opfname": names[oid], "opfnamespace": namespaces[Catalog], "opfowner": ownerOID})
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 )
 
@@ -23,7 +22,7 @@ func sequenceOwner(q *catalog.Sequence) owner { return owner{SequenceOID(q), q.S
 
 // sortOwners sorts owners by their OIDs, which is the order of their rows, and removes duplicates.
 func sortOwners(list []owner) []owner {
-	sorting.Func(list, func(a, b owner) int { return cmp.Compare(a.oid, b.oid) })
+	slices.SortFunc(list, func(a, b owner) int { return cmp.Compare(a.oid, b.oid) })
 	return slices.Compact(list)
 }
 

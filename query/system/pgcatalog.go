@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -45,7 +45,7 @@ type pgCatalog struct {
 	otherOwners func() map[schemaindex.Term][]owner
 
 	procedures *procedures
-	view       *atomicptr.Pointer[decodedView] // the last one
+	view       *atomic.Pointer[decodedView] // the last one
 
 	scope // empty except in the copy that a fill function gets
 }
@@ -91,7 +91,7 @@ func pgCatalogOf(s *catalog.Schema) *pgCatalog {
 
 // newPGCatalog assigns OIDs to the namespaces of a schema.
 func newPGCatalog(s *catalog.Schema) *pgCatalog {
-	w := &pgCatalog{schema: s, namespaces: map[string]uint32{}, procedures: allProcedures(), view: new(atomicptr.Pointer[decodedView])}
+	w := &pgCatalog{schema: s, namespaces: map[string]uint32{}, procedures: allProcedures(), view: new(atomic.Pointer[decodedView])}
 	for name, oid := range namespaces {
 		if Exists(s, name) {
 			w.namespaces[name] = oid

@@ -2,10 +2,10 @@ package system
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -72,7 +72,7 @@ func namePolicyRoles(w *pgCatalog, a values) (value.Value, error) {
 		}
 		list = append(list, value.NewText(name))
 	}
-	sorting.Func(list, value.Compare)
+	slices.SortFunc(list, value.Compare)
 	return value.NewArray(list), nil
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/base/routine"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/opclass"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -98,7 +97,7 @@ var allProcedures = sync.OnceValue(func() *procedures {
 			names = append(names, name)
 		}
 	}
-	sorting.Ordered(names)
+	slices.Sort(names)
 	for _, name := range names {
 		for _, f := range functions[name] {
 			add(procedure{name: name, kind: "f", result: TypeOID(f.result)}, f.args)

@@ -2,13 +2,12 @@ package system
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -58,7 +57,7 @@ func (w *pgCatalog) decodeRoles(fact value.Value) *View { return &w.decodeView(f
 
 // decodeView decodes the fact Roles. It caches the last result, as all calls of a statement pass the same one.
 func (w *pgCatalog) decodeView(fact value.Value) *decodedView {
-	last := atomicptr.Load(w.view)
+	last := w.view.Load()
 	if text := fact.Text(); last == nil || last.text != text {
 		var e encodedView
 		_ = json.Unmarshal([]byte(text), &e) // of no session: there are the built-in roles
@@ -66,7 +65,7 @@ func (w *pgCatalog) decodeView(fact value.Value) *decodedView {
 		if role := last.view.Roles.Get(e.Role); role != nil {
 			last.super, last.has = role.Superuser, last.view.Roles.Inherited(e.Role, e.Owner)
 		}
-		atomicptr.Store(w.view, last)
+		w.view.Store(last)
 	}
 	return last
 }
@@ -235,7 +234,7 @@ func (v *View) fillSettings(add func(row)) {
 		if len(r.Settings) > 0 {
 			add(row{"setrole": r.OID, "setconfig": settingList(r.Settings)})
 		}
-		for _, id := range sorting.Keys(r.Within) {
+		for _, id := range slices.Sorted(maps.Keys(r.Within)) {
 			if len(r.Within[id]) > 0 && oids[id] != 0 {
 				add(row{"setdatabase": oids[id], "setrole": r.OID, "setconfig": settingList(r.Within[id])})
 			}
@@ -249,7 +248,7 @@ func settingList(all map[string]string) any {
 		return nil
 	}
 	var list []value.Value
-	for _, name := range sorting.Keys(all) {
+	for _, name := range slices.Sorted(maps.Keys(all)) {
 		text := all[name]
 		if name == "session_replication_role" { // see settings.AsDefault
 			text = strings.ToLower(text)

@@ -2,10 +2,11 @@ package system
 
 import (
 	"encoding/binary"
+	"maps"
+	"slices"
 	"sort"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
@@ -21,7 +22,7 @@ const estimateBytes = 4 + 8
 func EncodeRowEstimates(all *catalog.AllStatistics) value.Value {
 	var b []byte
 	if all != nil {
-		for _, id := range sorting.Keys(all.Tables) {
+		for _, id := range slices.Sorted(maps.Keys(all.Tables)) {
 			if s := all.Tables[id]; s != nil {
 				b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(b, id), uint64(s.Rows))
 			}

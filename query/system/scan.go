@@ -11,8 +11,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
-	"github.com/phantomdb/phantomdb/query/internal/base/syncmap"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/schema/virtualtable"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -45,7 +43,7 @@ type rowSource struct {
 }
 
 // rowSources has a *rowSource for each relation that a statement has named.
-var rowSources syncmap.Map
+var rowSources sync.Map
 
 func rowSourceOf(name string, r *Relation) *rowSource {
 	if known, ok := rowSources.Load(name); ok {
@@ -182,7 +180,7 @@ func (c *rowCache) Lookup(rows []virtualtable.Row, keys *virtualtable.Keys) ([]v
 	for _, k := range leading {
 		builtIn = append(builtIn, c.builtInByKey[k]...)
 	}
-	sorting.Ordered(builtIn)
+	slices.Sort(builtIn)
 	for _, i := range slices.Compact(builtIn) {
 		addIfMatching(c.builtIn.row(i))
 	}

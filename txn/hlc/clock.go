@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
-
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // A Source hands out strictly increasing timestamps.
@@ -21,7 +19,7 @@ const DefaultBound = 250 * time.Millisecond
 // A Clock is a hybrid logical clock. Use NewClock.
 type Clock struct {
 	wall     func() time.Time
-	physical atomicptr.Pointer[func() time.Time] // see Follow; nil for wall
+	physical atomic.Pointer[func() time.Time] // see Follow; nil for wall
 	bound    time.Duration
 	last     atomic.Uint64
 	ahead    atomic.Uint64
@@ -50,16 +48,16 @@ func (c *Clock) Bound() time.Duration { return c.bound }
 // one again. A txn.Participant calls it, to keep steps of the wall clock out of timestamps.
 func (c *Clock) Follow(physical func() time.Time) (wall func() time.Time) {
 	if physical == nil {
-		atomicptr.Store(&c.physical, nil)
+		c.physical.Store(nil)
 	} else {
-		atomicptr.Store(&c.physical, &physical)
+		c.physical.Store(&physical)
 	}
 	return c.wall
 }
 
 // Wall returns the physical time that the clock follows: that of the node's wall clock, unless Follow has replaced it.
 func (c *Clock) Wall() time.Time {
-	if physical := atomicptr.Load(&c.physical); physical != nil {
+	if physical := c.physical.Load(); physical != nil {
 		return (*physical)()
 	}
 	return c.wall()

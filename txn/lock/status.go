@@ -1,8 +1,8 @@
 package lock
 
 import (
+	"cmp"
 	"slices"
-	"sort"
 
 	"github.com/phantomdb/phantomdb/txn/id"
 )
@@ -124,6 +124,6 @@ func (t *Table) Waits() (all []Waiter) {
 			all = append(all, Waiter{Owner: w.owner.id, Key: key, Mode: w.mode})
 		}
 	}
-	sort.SliceStable(all, func(i, j int) bool { return all[i].Key < all[j].Key })
+	slices.SortStableFunc(all, func(a, b Waiter) int { return cmp.Compare(a.Key, b.Key) })
 	return all
 }

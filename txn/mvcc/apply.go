@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 )
 
@@ -134,12 +133,12 @@ func (a *applier) commit(index, term uint64) error {
 	}
 	// Readers must find a transaction in the commit table whenever they can see its provisional versions. So the table
 	// has both the old and the new entries while Pebble commits the batch.
-	was := atomicptr.Load(&s.table)
+	was := s.table.Load()
 	if a.state.table.len() == 0 {
 		a.state.table = nil
 	}
 	if a.state.table != was {
-		atomicptr.Store(&s.table, a.state.table.withEarlier(was, a.dropped))
+		s.table.Store(a.state.table.withEarlier(was, a.dropped))
 	}
 	if err := asBatch(a.batch).Commit(pebble.NoSync); err != nil {
 		return err
@@ -154,10 +153,10 @@ func (a *applier) commit(index, term uint64) error {
 	}
 	if a.changed {
 		next := a.state
-		atomicptr.Store(&s.state, &next)
+		s.state.Store(&next)
 	}
 	if a.state.table != was {
-		atomicptr.Store(&s.table, a.state.table)
+		s.table.Store(a.state.table)
 	}
 	s.filled.update(a)
 	s.publishSize()
@@ -514,7 +513,7 @@ func (a *applier) stageVersion(key string, version Version) {
 	if len(a.s.counters) > 0 {
 		delete(a.s.counters, key)
 	}
-	if note := atomicptr.Load(&a.s.onVersion); note != nil {
+	if note := a.s.onVersion.Load(); note != nil {
 		(*note)(key, v)
 	}
 	if a.noteChange(key) {

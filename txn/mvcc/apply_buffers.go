@@ -2,8 +2,6 @@ package mvcc
 
 import (
 	"sync"
-
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // Limits of the buffers that an applier keeps for the next batch, and of the appliers that an engine keeps.
@@ -42,11 +40,11 @@ func (p *idleAppliers) put(a *applier) {
 // beginBatch returns an applier with a new Pebble batch and a copy of the store's state. The caller holds mu until it has called release.
 func (s *Store) beginBatch() *applier {
 	a := s.e.appliers.take()
-	a.s, a.batch, a.state, a.changed = s, dbOf(s.e).pebble.NewBatch(), *atomicptr.Load(&s.state), false
+	a.s, a.batch, a.state, a.changed = s, dbOf(s.e).pebble.NewBatch(), *s.state.Load(), false
 	a.staged, a.changes, a.observerVisits, a.absorbed, a.cleared = a.staged[:0], nil, 0, false, nil
 	a.tableCopied, a.dropped, a.deletesRange = false, a.dropped[:0], false
 	a.isLazy, a.index = true, s.applied.Load()
-	a.space = atomicptr.Load(&s.claim).space
+	a.space = s.claim.Load().space
 	return a
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // AppendFill appends to b an operation that writes the rows of a packed Block as versions of the header's writer at
@@ -63,7 +62,7 @@ func (f *stagedBlock) version(key string) (v Version, found bool) {
 func (a *applier) stageFill(h *Header, b *Block) {
 	clear(a.s.counters)
 	runs := b.runs()
-	if note := atomicptr.Load(&a.s.onSpan); note != nil {
+	if note := a.s.onSpan.Load(); note != nil {
 		for _, span := range runs {
 			(*note)(span.Start, span.End, h.TS, h.Writer)
 		}
@@ -119,7 +118,7 @@ func (a *applier) stageClear(start, end string) error {
 	clear(a.s.counters)
 	a.cleared, a.deletesRange = append(a.cleared, meta.Span{Start: start, End: end}), true
 	for _, t := range versionTables {
-		lower, upper := atomicptr.Load(&a.s.claim).boundsIn(t, start, end)
+		lower, upper := a.s.claim.Load().boundsIn(t, start, end)
 		a.s.garbage.ranges = append(a.s.garbage.ranges, pebble.KeyRange{Start: lower, End: upper})
 		if err := asBatch(a.batch).DeleteRange(lower, upper, nil); err != nil {
 			return err
@@ -132,6 +131,6 @@ func (a *applier) stageClear(start, end string) error {
 // the keys. OnVersion reports all other versions. fn must not block. The next call of OnBulkWrite replaces fn, and stop ends
 // the calls.
 func (s *Store) OnBulkWrite(fn func(start, end string, ts hlc.Timestamp, by id.Key)) (stop func()) {
-	atomicptr.Store(&s.onSpan, &fn)
-	return func() { atomicptr.CompareAndSwap(&s.onSpan, &fn, nil) }
+	s.onSpan.Store(&fn)
+	return func() { s.onSpan.CompareAndSwap(&fn, nil) }
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // The Pebble keys of versions begin with a space. At first that is the store's shard. A shard that is split off stays in the space
@@ -176,7 +175,7 @@ func (s *Store) stageClaim(b batch, next *claim) (deleted []pebble.KeyRange) {
 		delete(t.byShard, s.shard)
 		_ = asBatch(b).Delete(claimKey(s.shard), nil)
 	}
-	atomicptr.Store(&s.claim, t.of(s.shard))
+	s.claim.Store(t.of(s.shard))
 	for _, span := range subtract(old.kept, t.keptIn(old.space, 0)...) {
 		for _, versions := range versionTables {
 			lower, upper := bounds(old.space, versions, span.Start, span.End)

@@ -18,7 +18,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // A modelShard is a store with the rows that it must have.
@@ -142,7 +141,7 @@ func (f *family) replace(s *modelShard) {
 		f.lastID++
 		s.Store = f.shard(f.lastID)
 	case 2: // the first attempt ends after the ingestion
-		if atomicptr.Load(&s.claim).isStored {
+		if s.claim.Load().isStored {
 			staged, err := s.Stage(bytes.NewReader(b.Bytes()))
 			require.NoError(f.t, err)
 			require.NoError(f.t, dbOf(f.e).pebble.Ingest(f.t.Context(), staged.(*stagedSnapshot).files.names))

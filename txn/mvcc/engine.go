@@ -14,7 +14,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
 )
 
@@ -88,7 +87,7 @@ type Engine struct {
 	unused  chan struct{} // receives when the last user has left after closing is set
 
 	fs      *failStopFS
-	failure atomicptr.Pointer[error] // why writes no longer become durable; nil: they do
+	failure atomic.Pointer[error] // why writes no longer become durable; nil: they do
 
 	claims     claimTable
 	tombstones tombstones
@@ -169,7 +168,7 @@ func (e *Engine) openPebble() (err error) {
 			err = errors.Join(err, db.pebble.Close())
 		}
 	}
-	if ended := atomicptr.Load(&e.failure); ended != nil {
+	if ended := e.failure.Load(); ended != nil {
 		err = errors.Join(*ended, err)
 	}
 	if err != nil && strings.Contains(err.Error(), "unknown format major version") { // Pebble has no error value for it
@@ -184,10 +183,10 @@ func (e *Engine) openPebble() (err error) {
 // Pebble also reports background errors that it retries without loss of data, such as a failed query of the
 // free space or unreadable statistics of a table.
 func eventListener(e *Engine) *pebble.EventListener {
-	var failed atomicptr.Pointer[error] // error of the last failed flush or compaction, which Pebble reports as a background error next
+	var failed atomic.Pointer[error] // error of the last failed flush or compaction, which Pebble reports as a background error next
 	note := func(err error, done *atomic.Uint64) {
 		if err != nil {
-			atomicptr.Store(&failed, &err)
+			failed.Store(&err)
 			return
 		}
 		done.Add(1)
@@ -207,7 +206,7 @@ func eventListener(e *Engine) *pebble.EventListener {
 			}
 		},
 		BackgroundError: func(err error) {
-			switch f := atomicptr.Load(&failed); {
+			switch f := failed.Load(); {
 			case errors.Is(err, pebble.ErrCancelledCompaction):
 			case f != nil && errors.Is(err, *f):
 				e.fs.stop(err)
@@ -232,7 +231,7 @@ func (l logger) Fatalf(format string, a ...any) { panic("mvcc: " + fmt.Sprintf(f
 // failStop records and logs the first failed write or corrupt file. The engine is then read-only: applied rows stay readable,
 // and the stores refuse further commands.
 func (e *Engine) failStop(err error) {
-	if !atomicptr.CompareAndSwap(&e.failure, nil, &err) {
+	if !e.failure.CompareAndSwap(nil, &err) {
 		return
 	}
 	// Pebble's errors are logged as text: a handler would format them with their stack traces.
@@ -245,7 +244,7 @@ func (e *Engine) failStop(err error) {
 
 // Err implements shard.Stores: it returns an error if the engine is read-only after a failed write or a corrupt file.
 func (e *Engine) Err() error {
-	switch ended := atomicptr.Load(&e.failure); {
+	switch ended := e.failure.Load(); {
 	case ended == nil:
 		return nil
 	case pebble.IsCorruptionError(*ended):
@@ -361,7 +360,7 @@ func (e *Engine) storesNotDurable() (list []durableIndex) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, s := range e.stores {
-		if durable := atomicptr.Load(&s.durable); durable.Load() < s.applied.Load() {
+		if durable := s.durable.Load(); durable.Load() < s.applied.Load() {
 			list = append(list, durableIndex{s, durable})
 		}
 	}

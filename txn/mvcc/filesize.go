@@ -1,12 +1,10 @@
 package mvcc
 
-import "github.com/phantomdb/phantomdb/txn/internal/atomicptr"
-
 // SizeOf returns the approximate size of the files with the versions of [start, end), and 0 after an error. An empty end means no upper bound.
 // It lacks the writes that were not flushed. It is not additive: a block counts in full for each span that touches it, and with large values a
 // block can weigh megabytes. See SizeBytes.
 func (s *Store) SizeOf(start, end string) int64 {
-	c := atomicptr.Load(&s.claim)
+	c := s.claim.Load()
 	return s.e.sizeOf(c.bounds(start, end)) + s.e.sizeOf(c.boundsIn(tableAttachments, start, end))
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // garbageStats say where a store may have garbage, and from which GC threshold on. Each replica has its own. Writes update them in
@@ -134,7 +133,7 @@ func (s *Store) isSaveDue() bool {
 // saveStats writes the statistics and a size that is not replicated, if they have changed. The caller holds mu, and has entered the engine.
 func (s *Store) saveStats() error {
 	applied := s.applied.Load()
-	if s.stats.savedIndex == applied || atomicptr.Load(&s.e.failure) != nil {
+	if s.stats.savedIndex == applied || s.e.failure.Load() != nil {
 		return nil
 	}
 	s.stats.savedIndex, s.stats.savedClosed = applied, s.State().Closed
@@ -192,7 +191,7 @@ func (s *Store) loadStats() error {
 		for n := r.Uvarint(); n > 0 && !r.Bad; n-- {
 			g.passes = append(g.passes, pass{table(r.Byte()), r.span(), r.timestamp(), r.timestamp()})
 		}
-		for own := atomicptr.Load(&s.claim).span; len(r.Rest) > 0 && !r.Bad; {
+		for own := s.claim.Load().span; len(r.Rest) > 0 && !r.Bad; {
 			keys := r.span()
 			c := changedSpan{keys.Start, keys.End, r.timestamp(), r.timestamp(), r.timestamp()}
 			if own.Overlaps(meta.Span{Start: c.first, End: c.last + "\x00"}) { // others are inherited

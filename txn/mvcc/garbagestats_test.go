@@ -13,7 +13,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/stats"
 )
 
@@ -49,7 +48,7 @@ func (r *rig) collect() (removed int) {
 }
 
 func (r *rig) compact() {
-	lower, upper := atomicptr.Load(&r.s.claim).bounds("", "")
+	lower, upper := r.s.claim.Load().bounds("", "")
 	require.NoError(r.t, dbOf(r.e).pebble.Compact(r.t.Context(), lower, upper, false))
 }
 

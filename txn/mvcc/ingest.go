@@ -8,7 +8,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/internal/stats"
 )
@@ -65,7 +64,7 @@ func (s *Store) mayReplayAddition() bool { return s.lastAddition > s.Durable() }
 
 // isEmpty reports whether a table has no version in a span.
 func (s *Store) isEmpty(t table, span meta.Span) (bool, error) {
-	lower, upper := atomicptr.Load(&s.claim).boundsIn(t, span.Start, span.End)
+	lower, upper := s.claim.Load().boundsIn(t, span.Start, span.End)
 	it, err := dbOf(s.e).pebble.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return false, err

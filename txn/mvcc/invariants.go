@@ -5,7 +5,6 @@ import (
 	"maps"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
 	"github.com/phantomdb/phantomdb/txn/internal/stats"
@@ -27,7 +26,7 @@ func (s *Store) betweenBatches(check func(*Reader, uint64)) {
 		return
 	}
 	defer s.mu.RUnlock()
-	if !s.open || atomicptr.Load(&s.claim).isAbsorbed() {
+	if !s.open || s.claim.Load().isAbsorbed() {
 		return
 	}
 	r, err := s.Reader()

@@ -1,17 +1,16 @@
 package mvcc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"sort"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // Absorb implements shard.Store: it applies b, and with it merges the state and the rows in [start, end) of the
@@ -25,7 +24,7 @@ func (s *Store) Absorb(b *consensus.Batch, from consensus.View, start, end strin
 	unlock := func() {}
 	defer func() { unlock() }() // after the commit
 	return s.applyBatch(b, func(a *applier) error {
-		if atomicptr.Load(&s.claim).isStored {
+		if s.claim.Load().isStored {
 			s.e.claims.mu.Lock()
 			unlock = s.e.claims.mu.Unlock
 		}
@@ -80,7 +79,7 @@ func absorb(a *applier, f *snapshotView, snap *pebble.Snapshot, start, end strin
 
 // extendClaim claims the span of the right neighbour. Afterwards that has either the neighbour's versions, or none.
 func extendClaim(a *applier, right *snapshotView, span meta.Span) (hasVersions bool, err error) {
-	s, own, theirs := a.s, atomicptr.Load(&a.s.claim), atomicptr.Load(&right.s.claim)
+	s, own, theirs := a.s, a.s.claim.Load(), right.s.claim.Load()
 	switch {
 	case !own.isStored:
 		return false, nil
@@ -101,12 +100,12 @@ func extendClaim(a *applier, right *snapshotView, span meta.Span) (hasVersions b
 
 // moveToFreshSpace copies the store's versions to a fresh space, and claims that like next.
 func (a *applier) moveToFreshSpace(next *claim) (err error) {
-	s, own := a.s, atomicptr.Load(&a.s.claim)
+	s, own := a.s, a.s.claim.Load()
 	next.space = s.e.claims.lastSpace.Add(1)
 	files := newStagedTables(s.e, next.space)
 	defer func() { err = errors.Join(err, files.discard()) }()
 	kept := slices.Clone(own.kept)
-	sort.Slice(kept, func(i, j int) bool { return kept[i].Start < kept[j].Start })
+	slices.SortFunc(kept, func(a, b meta.Span) int { return cmp.Compare(a.Start, b.Start) })
 	for _, t := range versionTables {
 		for _, span := range kept {
 			lower, upper := bounds(own.space, t, span.Start, span.End)

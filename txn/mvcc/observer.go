@@ -3,7 +3,6 @@ package mvcc
 import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/stats"
 )
 
@@ -136,8 +135,8 @@ func (s *Store) Observe(o Observer, start, end string, with func(index uint64)) 
 // OnBulkWrite. fn must neither block nor retain the value. The next call of OnVersion replaces fn, and stop ends the
 // calls.
 func (s *Store) OnVersion(fn func(key string, v *Version)) (stop func()) {
-	atomicptr.Store(&s.onVersion, &fn)
-	return func() { atomicptr.CompareAndSwap(&s.onVersion, &fn, nil) }
+	s.onVersion.Store(&fn)
+	return func() { s.onVersion.CompareAndSwap(&fn, nil) }
 }
 
 // Versions calls visit for the versions of the keys in [start, end) with timestamps in (after, upTo], by key

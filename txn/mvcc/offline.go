@@ -4,7 +4,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // ResolveOffline commits all writes of a transaction at a timestamp, or aborts them if that is 0. It bypasses the log, so it is only for
@@ -12,7 +11,7 @@ import (
 func (s *Store) ResolveOffline(txn id.Key, ts hlc.Timestamp) error {
 	command := AppendHeader(nil, &Header{}) // without a lease or a writer, nothing can refuse it
 	for _, intent := range s.IntentsOf(txn) {
-		if atomicptr.Load(&s.claim).span.Contains(intent.Write.Key) { // others are resolved by the store that was split off, in the same space
+		if s.claim.Load().span.Contains(intent.Write.Key) { // others are resolved by the store that was split off, in the same space
 			command = AppendResolve(command, txn, intent.Write.Key, ts)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // preparedTables are the blocks and SSTables that PrepareFill keeps for commands that are not applied yet.
@@ -30,7 +29,7 @@ type preparedTable struct {
 //
 // The result of the command does not depend on it: without the file, Apply writes the rows itself.
 func (s *Store) PrepareFill(h *Header, packed []byte, b *Block) (release func()) {
-	space := atomicptr.Load(&s.claim).space
+	space := s.claim.Load().space
 	name := s.tableToIngest(space, h, b)
 	writer, table := h.Writer, &preparedTable{name, bytes.Clone(packed), b, h.TS, space}
 	if !s.prepared.add(writer, table) && name != "" { // the request was repeated
@@ -98,7 +97,7 @@ func (p *preparedTables) parseBlock(writer id.Key, packed []byte) (*Block, error
 
 // tableFor returns the name of a staged SSTable with the versions of a block: the prepared one, or a new one.
 func (s *Store) tableFor(h *Header, b *Block) (name string, err error) {
-	space := atomicptr.Load(&s.claim).space
+	space := s.claim.Load().space
 	name = s.prepared.take(h.Writer, func(t *preparedTable) bool { return t.ts == h.TS && t.block == b && t.space == space })
 	if name != "" {
 		return name, nil

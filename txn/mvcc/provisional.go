@@ -12,7 +12,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/stats"
 )
 
@@ -93,23 +92,23 @@ func (p *Provisional) merge(o *Provisional) *Provisional {
 }
 
 // Provisional returns the commit table's entry of a transaction, nil if there is none.
-func (s *Store) Provisional(txn id.Key) *Provisional { return atomicptr.Load(&s.table).get(txn) }
+func (s *Store) Provisional(txn id.Key) *Provisional { return s.table.Load().get(txn) }
 
 // Provisionals calls visit for each entry of the commit table, until visit returns false.
 func (s *Store) Provisionals(visit func(*Provisional) bool) {
-	atomicptr.Load(&s.table).each(visit)
+	s.table.Load().each(visit)
 }
 
 // HasOpenProvisional reports whether an open transaction has provisional versions in the store.
 func (s *Store) HasOpenProvisional() bool {
-	t := atomicptr.Load(&s.table)
+	t := s.table.Load()
 	return t != nil && entriesOf(t).open.Len() > 0
 }
 
 // ProvisionalsIn calls visit for each open transaction that may have provisional versions in [start, end), until visit returns
 // false. An empty end means no upper bound.
 func (s *Store) ProvisionalsIn(start, end string, visit func(*Provisional) bool) {
-	t := atomicptr.Load(&s.table)
+	t := s.table.Load()
 	if t == nil {
 		return
 	}
@@ -288,7 +287,7 @@ func (a *applier) notifyCommitted(p *Provisional) {
 	a.s.latestWrite = max(a.s.latestWrite, p.TS)
 	a.s.stats.changed.add(changedSpan{first: p.Start, last: p.End, stored: p.First, oldest: p.TS, newest: p.TS})
 	a.cleared = append(a.cleared, meta.Span{Start: p.Start, End: p.End})
-	if note := atomicptr.Load(&a.s.onSpan); note != nil {
+	if note := a.s.onSpan.Load(); note != nil {
 		(*note)(p.Start, p.End, p.TS, p.Txn.Key)
 	}
 }
@@ -349,7 +348,7 @@ func (a *applier) stagedByOthers(txn id.Key) func(key string, ts hlc.Timestamp) 
 // eachVersion calls visit for a table's stored versions of the keys in [start, end), until visit returns false. It
 // does not consult the commit table.
 func (s *Store) eachVersion(t table, start, end string, visit func(key string, v *Version) bool) error {
-	lower, upper := atomicptr.Load(&s.claim).boundsIn(t, start, end)
+	lower, upper := s.claim.Load().boundsIn(t, start, end)
 	it, err := dbOf(s.e).pebble.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return err

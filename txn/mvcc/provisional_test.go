@@ -8,7 +8,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // provisional writes a value to some keys before the commit.
@@ -133,10 +132,10 @@ func TestDropOfManyTransactions(t *testing.T) {
 		ended, forgotten = append(ended, conclude(10+i, 0)), append(forgotten, drop(10+i))
 	}
 	r.must(Header{Closed: 1 << 20}, ended...)
-	require.Equal(t, txns, atomicptr.Load(&r.s.table).len())
+	require.Equal(t, txns, r.s.table.Load().len())
 	r.must(Header{}, threshold(1<<20))
 	r.must(Header{}, forgotten...)
-	require.Nil(t, atomicptr.Load(&r.s.table))
+	require.Nil(t, r.s.table.Load())
 }
 
 // A command of a large transaction copies no more however many other ones the shard remembers.

@@ -13,7 +13,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/stats"
 )
 
@@ -84,9 +83,9 @@ func (s *Store) ReaderFor(ctx context.Context) (*Reader, error) {
 // newIterator returns an iterator with the commit table and the claim that match its state.
 func (s *Store) newIterator(useBottomFilters bool) (iterator, *commitTable, *claim, error) {
 	for {
-		table, claim := atomicptr.Load(&s.table), atomicptr.Load(&s.claim)
+		table, claim := s.table.Load(), s.claim.Load()
 		it, err := dbOf(s.e).pebble.NewIter(&pebble.IterOptions{UseL6Filters: useBottomFilters})
-		if err != nil || (atomicptr.Load(&s.table) == table && atomicptr.Load(&s.claim) == claim) {
+		if err != nil || (s.table.Load() == table && s.claim.Load() == claim) {
 			return it, table, claim, err
 		}
 		if err := it.Close(); err != nil {

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // Removing a version only writes a tombstone. Pebble frees the space when a compaction merges the two, and it compacts only
@@ -47,7 +45,7 @@ func (s *Store) reclaimSpace() {
 	}
 	if bytes >= least && bytes >= s.SizeBytes()/reclaimDivisor {
 		for _, t := range versionTables {
-			if lower, upper := atomicptr.Load(&s.claim).boundsIn(t, "", ""); t == tableVersions || s.e.sizeOf(lower, upper) >= minReclaimSpanBytes {
+			if lower, upper := s.claim.Load().boundsIn(t, "", ""); t == tableVersions || s.e.sizeOf(lower, upper) >= minReclaimSpanBytes {
 				s.e.requestCompaction(lower, upper)
 			}
 		}

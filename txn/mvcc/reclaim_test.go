@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // The files shrink after versions were collected or a span was cleared, although no further write makes Pebble compact.
@@ -57,7 +56,7 @@ func TestRequestedCompactionLeavesOtherRowsAlone(t *testing.T) {
 	const rounds, liveKeys, valueBytes = 5, 500, 8 << 10
 	r, random, value := newRig(t), rand.NewChaCha8([32]byte{}), make([]byte, valueBytes)
 	compact := func(start, end string) (total uint64) {
-		lower, upper := atomicptr.Load(&r.s.claim).bounds(start, end)
+		lower, upper := r.s.claim.Load().bounds(start, end)
 		r.e.toCompact = []pebble.KeyRange{{Start: lower, End: upper}}
 		require.NoError(t, r.e.compactRequested(t.Context()))
 		return dbOf(r.e).pebble.Metrics().Total().TableBytesCompacted

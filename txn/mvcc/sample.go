@@ -13,8 +13,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/block/blockkind"
 	"github.com/cockroachdb/pebble/v2/sstable/colblk"
 	"github.com/cockroachdb/pebble/v2/sstable/rowblk"
-
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // A sample needs parts of a span that are cheap to read and of similar size, however the keys are distributed. The indexes of the SSTables
@@ -27,7 +25,7 @@ func (s *Store) Measure(start, end string) (blocks, versions, bytes int64, err e
 		return 0, 0, 0, err
 	}
 	defer s.e.leave()
-	levels, err := dbOf(s.e).pebble.SSTables(pebble.WithKeyRangeFilter(atomicptr.Load(&s.claim).bounds(start, end)), pebble.WithProperties(), pebble.WithApproximateSpanBytes())
+	levels, err := dbOf(s.e).pebble.SSTables(pebble.WithKeyRangeFilter(s.claim.Load().bounds(start, end)), pebble.WithProperties(), pebble.WithApproximateSpanBytes())
 	for _, t := range slices.Concat(levels...) {
 		share, p := float64(t.ApproximateSpanBytes)/float64(max(t.Size, 1)), t.Properties
 		blocks += int64(share * float64(p.NumDataBlocks))
@@ -44,7 +42,7 @@ func (s *Store) BlockBounds(ctx context.Context, start, end string) (keys []stri
 		return nil, err
 	}
 	defer s.e.leave()
-	lower, upper := atomicptr.Load(&s.claim).bounds(start, end)
+	lower, upper := s.claim.Load().bounds(start, end)
 	const maxTries = 4
 	for range maxTries {
 		// Only a compaction within the first microseconds can delete a file.

@@ -13,7 +13,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // A recount reads a snapshot of the store, and holds no lock meanwhile. It skips the garbage at the GC threshold, so its result does not
@@ -90,7 +89,7 @@ func (s *Store) beginRecount(span meta.Span) (*recount, error) {
 	if !s.open {
 		return nil, ErrClosed
 	}
-	claim := atomicptr.Load(&s.claim)
+	claim := s.claim.Load()
 	lower, upper := claim.bounds(span.Start, span.End)
 	rows, err := dbOf(s.e).pebble.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {

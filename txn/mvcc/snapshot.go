@@ -1,11 +1,13 @@
 package mvcc
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
-	"sort"
+	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -13,7 +15,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/consensus/stream"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/stats"
 )
 
@@ -37,7 +38,7 @@ type snapshotView struct {
 	// What the store has removed since its last recount, and since its last compaction.
 	uncountedBytes, unreclaimedBytes int64
 
-	rowErr atomicptr.Pointer[error] // the latest failure to read a row; it makes later writes of the view fail
+	rowErr atomic.Pointer[error] // the latest failure to read a row; it makes later writes of the view fail
 
 	mu   sync.RWMutex
 	snap *pebble.Snapshot // guarded by mu; nil once closed
@@ -57,8 +58,8 @@ func (s *Store) View() (consensus.View, error) {
 	if err := s.checkpoint(); err != nil {
 		return nil, err
 	}
-	f := &snapshotView{s: s, index: s.applied.Load(), term: s.term, state: atomicptr.Load(&s.state), snap: dbOf(s.e).pebble.NewSnapshot()}
-	f.claim = atomicptr.Load(&s.claim) // after the snapshot: if a neighbour has absorbed the versions, it may have changed them
+	f := &snapshotView{s: s, index: s.applied.Load(), term: s.term, state: s.state.Load(), snap: dbOf(s.e).pebble.NewSnapshot()}
+	f.claim = s.claim.Load() // after the snapshot: if a neighbour has absorbed the versions, it may have changed them
 	f.stats = s.inheritedStats()
 	f.size = s.size
 	f.uncountedBytes, f.unreclaimedBytes = s.removals.uncounted(), s.stats.removedBytes
@@ -105,13 +106,13 @@ func (f *snapshotView) Row(key []byte) (value []byte) {
 // and the view cannot be written any more.
 func (f *snapshotView) recordError(err error) {
 	if err != nil {
-		atomicptr.Store(&f.rowErr, &err)
+		f.rowErr.Store(&err)
 	}
 }
 
 // readError returns the error of an earlier read.
 func (f *snapshotView) readError() error {
-	if err := atomicptr.Load(&f.rowErr); err != nil {
+	if err := f.rowErr.Load(); err != nil {
 		return fmt.Errorf("mvcc: view of shard %d at index %d: %w", f.s.id, f.index, *err)
 	}
 	return nil
@@ -273,6 +274,6 @@ func (f *snapshotView) streamRows(start string, at consensus.State) []consensus.
 	f.state.eachRow(func(row string, value []byte) {
 		list = append(list, consensus.Row{Key: []byte(row), Value: value})
 	})
-	sort.Slice(list, func(i, j int) bool { return string(list[i].Key) < string(list[j].Key) })
+	slices.SortFunc(list, func(a, b consensus.Row) int { return bytes.Compare(a.Key, b.Key) })
 	return list
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/stream"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // Stage implements consensus.StateMachine. It writes the stream to files that Pebble can ingest. In memory it
@@ -47,7 +46,7 @@ type stagedSnapshot struct {
 func newStagedSnapshot(s *Store) *stagedSnapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if atomicptr.Load(&s.claim).isStored {
+	if s.claim.Load().isStored {
 		return &stagedSnapshot{s: s, files: newStagedTables(s.e, s.e.claims.lastSpace.Add(1))}
 	}
 	s.stagedInPlace++

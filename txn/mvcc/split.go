@@ -9,7 +9,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // ApplySplit applies b, which has no commands and ends the shard at a key. The store keeps its part of the size. The other part goes to the
@@ -48,7 +47,7 @@ func (f *snapshotView) Share(with shard.Store, span meta.Span, limit string, at 
 	f.s.mu.RLock()
 	defer f.s.mu.RUnlock()
 	err = child.e.changeClaims(func(b batch) {
-		parent := atomicptr.Load(&f.s.claim)
+		parent := f.s.claim.Load()
 		// The parent may have been destroyed, merged or moved to another space since the view. A staged snapshot would delete the span.
 		ok = f.s.open && f.s.stagedInPlace == 0 && parent.space == f.claim.space && parent.keeps(span)
 		if !ok {
@@ -129,7 +128,7 @@ func (a *applier) commitDrop(span meta.Span) error {
 	s := a.s
 	s.e.claims.mu.Lock()
 	defer s.e.claims.mu.Unlock()
-	c := atomicptr.Load(&s.claim)
+	c := s.claim.Load()
 	keepsLaterKeys := span.End != "" && c.span.Contains(span.End) // so this is not the end of a split
 	if c.isStored && !keepsLaterKeys {
 		s.garbage.ranges = append(s.garbage.ranges, s.stageClaim(a.batch, c.splitAt(span.Start, span))...)

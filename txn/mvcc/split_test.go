@@ -15,7 +15,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // A fencedRig is a rig whose store is behind the fence of a shard.
@@ -121,7 +120,7 @@ func TestSplitWithLargeCommitTable(t *testing.T) {
 	f.crash()
 	f.open()
 	require.True(t, bytes.Equal(want, f.seed(8)))
-	require.Equal(t, txns, atomicptr.Load(&f.s.table).len())
+	require.Equal(t, txns, f.s.table.Load().len())
 }
 
 // An idle shard does not keep its last commands in memory.

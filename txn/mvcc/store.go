@@ -15,7 +15,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/rowcache"
 )
 
@@ -24,14 +23,14 @@ type Store struct {
 	e     *Engine
 	id    meta.ShardID
 	shard uint64
-	claim atomicptr.Pointer[claim] // changes under claimTable.mu
-	bytes atomic.Int64             // see publishSize
+	claim atomic.Pointer[claim] // changes under claimTable.mu
+	bytes atomic.Int64          // see publishSize
 
 	applied   atomic.Uint64
-	durable   atomicptr.Pointer[atomic.Uint64] // see resetDurable; invariant: durable <= applied while the store is open
-	state     atomicptr.Pointer[State]
-	table     atomicptr.Pointer[commitTable]                  // the table in state; entries of the old and the new one while a batch is committed
-	onVersion atomicptr.Pointer[func(key string, v *Version)] // see OnVersion
+	durable   atomic.Pointer[atomic.Uint64] // see resetDurable; invariant: durable <= applied while the store is open
+	state     atomic.Pointer[State]
+	table     atomic.Pointer[commitTable]                  // the table in state; entries of the old and the new one while a batch is committed
+	onVersion atomic.Pointer[func(key string, v *Version)] // see OnVersion
 	// intentKeys counts the keys with intents, for readers that do not lock mu. It falls only after a batch has updated the cache.
 	intentKeys atomic.Int64
 	cache      *rowcache.Tree
@@ -39,7 +38,7 @@ type Store struct {
 	gaps       gapDebt
 	dead       deadSpans
 	// See OnBulkWrite.
-	onSpan atomicptr.Pointer[func(start, end string, ts hlc.Timestamp, by id.Key)]
+	onSpan atomic.Pointer[func(start, end string, ts hlc.Timestamp, by id.Key)]
 
 	mu               sync.RWMutex
 	open             bool                     // guarded by mu
@@ -93,7 +92,7 @@ var idleHolders = sync.Pool{New: func() any { return &intentHolder{keys: map[str
 func newStore(e *Engine, s meta.ShardID) *Store {
 	st := &Store{e: e, id: s, shard: uint64(s), cache: e.rows.NewTree()}
 	e.claims.mu.Lock()
-	atomicptr.Store(&st.claim, e.claims.of(st.shard))
+	st.claim.Store(e.claims.of(st.shard))
 	e.claims.mu.Unlock()
 	st.resetMemory()
 	st.resetDurable()
@@ -113,13 +112,13 @@ func (s *Store) resetMemory() {
 	s.size, s.removals = logicalSize{}, removals{}
 	s.publishSize()
 	s.applied.Store(0)
-	atomicptr.Store(&s.state, &State{})
-	atomicptr.Store(&s.table, nil)
+	s.state.Store(&State{})
+	s.table.Store(nil)
 	s.dropCache()
 }
 
 // State returns the replicated state against which commands are checked.
-func (s *Store) State() *State { return atomicptr.Load(&s.state) }
+func (s *Store) State() *State { return s.state.Load() }
 
 // Applied returns the index of the last applied entry.
 func (s *Store) Applied() uint64 { return s.applied.Load() }
@@ -186,8 +185,8 @@ func (s *Store) loadMemory() (rows []consensus.Row, err error) {
 			rows, err = s.loadRow(st, rows, t, key, suffix, it.Value())
 		}
 	}
-	atomicptr.Store(&s.state, st)
-	atomicptr.Store(&s.table, st.table)
+	s.state.Store(st)
+	s.table.Store(st.table)
 	s.lastAddition = s.applied.Load()
 	return rows, errors.Join(err, it.Error(), it.Close(), s.loadStats(), s.loadLocalSize())
 }
@@ -341,12 +340,12 @@ func raise(shared *atomic.Uint64, index uint64) {
 // began earlier raises only the old counter.
 func (s *Store) resetDurable() *atomic.Uint64 {
 	durable := new(atomic.Uint64)
-	atomicptr.Store(&s.durable, durable)
+	s.durable.Store(durable)
 	return durable
 }
 
 // Durable implements consensus.StateMachine.
-func (s *Store) Durable() uint64 { return atomicptr.Load(&s.durable).Load() }
+func (s *Store) Durable() uint64 { return s.durable.Load().Load() }
 
 // Flush implements consensus.StateMachine. It flushes all stores of the engine.
 func (s *Store) Flush(ctx context.Context, upTo uint64) error {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // A sweep is the state of a store's garbage collection that is not stored.
@@ -79,14 +78,14 @@ func (s *Store) Sweep(limit int, within func() meta.Span) (removed int, ended bo
 func (s *Store) isSweepDue() bool {
 	threshold, last := s.State().Threshold, &s.sweepState
 	hasAbortedRows := s.aborted+s.preventedIntents > 0 && (last.generation != s.generation || last.threshold != threshold)
-	return !atomicptr.Load(&s.claim).isAbsorbed() && (len(s.stats.passes) > 0 || s.stats.isDue(threshold) || hasAbortedRows)
+	return !s.claim.Load().isAbsorbed() && (len(s.stats.passes) > 0 || s.stats.isDue(threshold) || hasAbortedRows)
 }
 
 // beginRemoval returns an empty removal for endRemoval, or nil if the store is idle or another one has begun.
 func (s *Store) beginRemoval() (g *removal, isIdle bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	st, claim := s.State(), atomicptr.Load(&s.claim)
+	st, claim := s.State(), s.claim.Load()
 	switch {
 	case s.sweepState.running:
 		return nil, false, nil
@@ -175,7 +174,7 @@ func (s *Store) commitRemoval(g *removal) (ok bool, err error) {
 	defer s.e.claims.mu.RUnlock()
 	// New contents can come from a replica that has swept less, so a tombstone may hide versions again. With another claim, another
 	// store may write the keys.
-	if s.generation != g.generation || atomicptr.Load(&s.claim) != g.claim {
+	if s.generation != g.generation || s.claim.Load() != g.claim {
 		return false, nil
 	}
 	s.sweepState.avoidsRanges = false

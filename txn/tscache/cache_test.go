@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"unsafe"
 
@@ -11,7 +12,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 func newCache(t testing.TB, o Options, low hlc.Timestamp) *Cache {
@@ -213,20 +213,20 @@ func TestRaise(t *testing.T) {
 
 // A read is never recorded in a page that was dropped, and the page that replaces it remains.
 func TestDroppedPages(t *testing.T) {
-	var place atomicptr.Pointer[page]
+	var place atomic.Pointer[page]
 	old := loadOrCreate(&place)
 	require.True(t, old.add(0, record{ts: 5}))
 	old.evict(4, &place)
-	require.Same(t, old, atomicptr.Load(&place))
+	require.Same(t, old, place.Load())
 	old.evict(5, &place)
-	require.Nil(t, atomicptr.Load(&place))
+	require.Nil(t, place.Load())
 	require.False(t, old.add(0, record{ts: 9}))
 	next := loadOrCreate(&place)
 	old.evict(5, &place)
-	require.Same(t, next, atomicptr.Load(&place))
+	require.Same(t, next, place.Load())
 
 	for range 500 {
-		atomicptr.Store(&place, nil)
+		place.Store(nil)
 		var got [4]*page
 		var work sync.WaitGroup
 		for i := range got {
@@ -242,9 +242,9 @@ func TestDroppedPages(t *testing.T) {
 // pages counts the allocated pages.
 func (c *Cache) pages() (n int) {
 	for i := range c.points.dirs {
-		if dir := atomicptr.Load(&c.points.dirs[i]); dir != nil {
+		if dir := c.points.dirs[i].Load(); dir != nil {
 			for j := range dir.pages {
-				if atomicptr.Load(&dir.pages[j]) != nil {
+				if dir.pages[j].Load() != nil {
 					n++
 				}
 			}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // Numbers of bits of a hash that select a directory, a page and a record. Pages are small because hashing spreads keys
@@ -22,13 +21,13 @@ const (
 // points has records of reads of single keys, by the hash of the key.
 type points struct {
 	seed maphash.Seed // random, so that clients cannot choose keys that share a record
-	dirs [1 << dirBits]atomicptr.Pointer[directory]
+	dirs [1 << dirBits]atomic.Pointer[directory]
 }
 
 type directory struct {
 	// latest bounds the reads in groups of pages. Most writers only ask for recent reads, and these bounds stay in the CPU's cache.
 	latest [1 << groupBits]atomic.Uint64
-	pages  [1 << pageBits]atomicptr.Pointer[page]
+	pages  [1 << pageBits]atomic.Pointer[page]
 }
 
 type page struct {
@@ -67,14 +66,14 @@ func (pg *page) add(i uint64, r record) bool {
 // maxExcept returns the highest timestamp at which other transactions have read a key, or an upper bound of it below from.
 func (p *points) maxExcept(key string, except id.Key, from hlc.Timestamp) hlc.Timestamp {
 	hash := maphash.String(p.seed, key)
-	dir := atomicptr.Load(&p.dirs[dirOf(hash)])
+	dir := p.dirs[dirOf(hash)].Load()
 	if dir == nil {
 		return 0
 	}
 	if latest := hlc.Timestamp(dir.latest[groupOf(hash)].Load()); latest < from {
 		return latest
 	}
-	pg := atomicptr.Load(&dir.pages[pageOf(hash)])
+	pg := dir.pages[pageOf(hash)].Load()
 	if pg == nil {
 		return 0
 	}
@@ -86,12 +85,12 @@ func (p *points) maxExcept(key string, except id.Key, from hlc.Timestamp) hlc.Ti
 // evict removes the pages whose reads all have timestamps of at most low.
 func (p *points) evict(low hlc.Timestamp) {
 	for i := range p.dirs {
-		dir := atomicptr.Load(&p.dirs[i])
+		dir := p.dirs[i].Load()
 		if dir == nil {
 			continue
 		}
 		for j := range dir.pages {
-			if pg := atomicptr.Load(&dir.pages[j]); pg != nil {
+			if pg := dir.pages[j].Load(); pg != nil {
 				pg.evict(low, &dir.pages[j])
 			}
 		}
@@ -100,7 +99,7 @@ func (p *points) evict(low hlc.Timestamp) {
 
 // evict removes a page from its slot in the directory if all its reads have timestamps of at most low. A
 // goroutine that loaded the page before finds it evicted and loads again.
-func (pg *page) evict(low hlc.Timestamp, slot *atomicptr.Pointer[page]) {
+func (pg *page) evict(low hlc.Timestamp, slot *atomic.Pointer[page]) {
 	pg.mu.Lock()
 	defer pg.mu.Unlock()
 	for _, r := range pg.records {
@@ -110,7 +109,7 @@ func (pg *page) evict(low hlc.Timestamp, slot *atomicptr.Pointer[page]) {
 	}
 	if !pg.evicted { // otherwise slot may hold a newer page
 		pg.evicted = true
-		atomicptr.Store(slot, nil)
+		slot.Store(nil)
 	}
 }
 
@@ -121,11 +120,11 @@ func recordOf(hash uint64) uint64 { return hash >> (dirBits + pageBits) % (1 << 
 
 // loadOrCreate returns the value that a pointer points to. If the pointer is nil, it sets it to a new zero
 // value first.
-func loadOrCreate[T any](p *atomicptr.Pointer[T]) *T {
+func loadOrCreate[T any](p *atomic.Pointer[T]) *T {
 	for {
-		if v := atomicptr.Load(p); v != nil {
+		if v := p.Load(); v != nil {
 			return v
 		}
-		atomicptr.CompareAndSwap(p, nil, new(T))
+		p.CompareAndSwap(nil, new(T))
 	}
 }

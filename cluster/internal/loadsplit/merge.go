@@ -1,8 +1,8 @@
 package loadsplit
 
 import (
+	"cmp"
 	"slices"
-	"sort"
 	"time"
 )
 
@@ -71,7 +71,7 @@ func crossedKeys(w window, keys []string) []string {
 		}
 	}
 	keys = slices.DeleteFunc(keys, func(key string) bool { return crossings[key] == 0 })
-	sort.SliceStable(keys, func(i, j int) bool { return crossings[keys[i]] > crossings[keys[j]] })
+	slices.SortStableFunc(keys, func(a, b string) int { return cmp.Compare(crossings[b], crossings[a]) })
 	return keys
 }
 

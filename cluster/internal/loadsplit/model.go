@@ -1,6 +1,7 @@
 package loadsplit
 
 import (
+	"cmp"
 	"slices"
 	"sort"
 )
@@ -156,7 +157,7 @@ func estimateWork(w window, starts []string) estimate {
 		all += r.requests[n]
 	}
 	busy := slices.DeleteFunc(r.shards, func(d demand) bool { return d.requests+d.hosted == 0 })
-	sort.SliceStable(busy, func(i, j int) bool { return busy[i].leaderWork() > busy[j].leaderWork() })
+	slices.SortStableFunc(busy, func(a, b demand) int { return cmp.Compare(b.leaderWork(), a.leaderWork()) })
 	leaders := make([]int, len(busy))
 	for i, d := range busy {
 		leaders[i] = addToIdlest(w, work, nil, func(n int) float64 {

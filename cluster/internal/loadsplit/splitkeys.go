@@ -1,7 +1,9 @@
 package loadsplit
 
 import (
+	"cmp"
 	"math"
+	"slices"
 	"sort"
 )
 
@@ -50,7 +52,7 @@ func keysByShard(windows []window, starts []string) []shardKeys {
 
 // sortAndLink sorts the keys, and links each to the previous ones of its transaction.
 func (s *shardKeys) sortAndLink() {
-	sort.Slice(s.keys, func(i, j int) bool { return s.keys[i].Start < s.keys[j].Start })
+	slices.SortFunc(s.keys, func(a, b sampledKey) int { return cmp.Compare(a.Start, b.Start) })
 	type positions struct{ access, write int }
 	latest := map[*Transaction]positions{}
 	for i := range s.keys {

@@ -3,10 +3,9 @@ package accounting
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // An Account says where the operations of a load have spent their time.
@@ -121,10 +120,10 @@ func groupBy[K cmp.Ordered](parts []Part, key func(Part) K) (shares []Share[K]) 
 	for _, p := range parts {
 		sums[key(p)] += p.Time
 	}
-	for _, k := range sorting.Keys(sums) {
+	for _, k := range slices.Sorted(maps.Keys(sums)) {
 		shares = append(shares, Share[K]{k, sums[k], float64(sums[k]) / all})
 	}
-	sorting.Stable(shares, func(a, b Share[K]) int { return cmp.Compare(b.Time, a.Time) })
+	slices.SortStableFunc(shares, func(a, b Share[K]) int { return cmp.Compare(b.Time, a.Time) })
 	return shares
 }
 

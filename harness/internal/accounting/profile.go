@@ -6,8 +6,6 @@ import (
 	"strings"
 
 	"github.com/google/pprof/profile"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // module begins the names of the project's functions.
@@ -56,7 +54,7 @@ func Summarize(raw *profile.Profile) *Profile {
 	for name, v := range by {
 		p.Top = append(p.Top, Function{name, v / p.Total})
 	}
-	sorting.Func(p.Top, func(a, b Function) int { return cmp.Or(-cmp.Compare(a.Share, b.Share), cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(p.Top, func(a, b Function) int { return cmp.Or(-cmp.Compare(a.Share, b.Share), cmp.Compare(a.Name, b.Name)) })
 	p.Top = p.Top[:min(len(p.Top), MaxFunctions)]
 	return p
 }

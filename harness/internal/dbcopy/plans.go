@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
@@ -53,7 +52,7 @@ func (s *Source) comparable(outline []string) (operators []string) {
 		}
 	}
 	if s.IsPhantomDB {
-		sorting.Ordered(operators)
+		slices.Sort(operators)
 	}
 	return operators
 }

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlmark"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
@@ -142,7 +142,7 @@ func (p *postgresCopy) Configure(ctx context.Context, values map[string]string, 
 		if err := conn.Exec(ctx, withoutLimits).Close(); err != nil {
 			return err
 		}
-		for _, name := range sorting.Keys(values) {
+		for _, name := range slices.Sorted(maps.Keys(values)) {
 			if p.claim != nil {
 				if err := p.originals.keep(ctx, p.claim, name); err != nil {
 					return err

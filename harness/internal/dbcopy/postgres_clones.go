@@ -10,7 +10,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
@@ -200,7 +199,7 @@ func (c *clone) compareSchema(ctx context.Context, source map[string]string) err
 	differing := maps.Clone(own)
 	maps.Copy(differing, source)
 	maps.DeleteFunc(differing, func(name, _ string) bool { return own[name] == source[name] })
-	return fmt.Errorf("its schema differs from your database's in %s: make a new clone", textfmt.ListFirst(sorting.Keys(differing), shownNames))
+	return fmt.Errorf("its schema differs from your database's in %s: make a new clone", textfmt.ListFirst(slices.Sorted(maps.Keys(differing)), shownNames))
 }
 
 func (c *clone) checkRoles(ctx context.Context) error {

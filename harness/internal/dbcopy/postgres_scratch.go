@@ -14,7 +14,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/outbound"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
@@ -90,7 +89,7 @@ func (s *Source) readBlueprint(ctx context.Context, conn *pgconn.PgConn, role st
 	for _, m := range customSetting.FindAllStringSubmatch(strings.Join(append(read(definitionsQuery), statements...), "\n"), -1) {
 		custom = append(custom, m[1])
 	}
-	sorting.Ordered(custom)
+	slices.Sort(custom)
 	b.settings = read(roleSettingsQuery, []byte(strings.Join(slices.Compact(custom), " ")))
 	b.roles, b.adornments = append(read(rolesQuery), read(membersQuery)...), read(adornmentsQuery)
 	if size := read(sizeQuery, []byte(strings.Join(b.hidden, "\n"))); err == nil {

@@ -3,8 +3,9 @@ package processes
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/node/nodeload"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/bottleneck"
@@ -20,7 +21,7 @@ func (s *session) accountForSQL(ctx context.Context, t target, server dbserver.I
 	if server.Version != dbserver.PhantomDB && !server.IsPostgreSQL() {
 		return nil
 	}
-	for _, function := range sorting.Keys(sqlMixes) {
+	for _, function := range slices.Sorted(maps.Keys(sqlMixes)) {
 		if s.results.Errors[s.CaseName(function)] != "" { // they explain the case
 			continue
 		}

@@ -4,14 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/node/nodeload"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
@@ -109,7 +110,7 @@ func (s *session) line(name string, operations int64, values figures) string {
 	}
 	var text strings.Builder
 	fmt.Fprintf(&text, "Benchmark%s\t%d", name, operations)
-	for _, unit := range sorting.Keys(values) {
+	for _, unit := range slices.Sorted(maps.Keys(values)) {
 		fmt.Fprintf(&text, "\t%.5g %s", values[unit], unit)
 	}
 	return text.String() + "\n"

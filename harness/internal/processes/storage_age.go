@@ -13,7 +13,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/nodemetrics"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/datacheck"
@@ -166,7 +165,7 @@ func (s *session) writeAge(name string, series ageSeries) {
 	writeCost := func(part string, nanos []float64) {
 		fmt.Fprintf(&s.text, "# %s by round: %.3g\n", name+part, nanos)
 		// The cost is a sawtooth that each compaction resets, so the last round says little. The upper quartile of the last half counts.
-		late := sorting.Copy(nanos[len(nanos)/2:])
+		late := slices.Sorted(slices.Values(nanos[len(nanos)/2:]))
 		fresh, aged := slices.Min(nanos[:freshRounds]), late[3*len(late)/4]
 		s.writeStorageLine(name+part, figures{"cpu-ns/op": aged, validate.CostRatioUnit: aged / fresh},
 			fmt.Sprintf("%s of CPU time at first, and then %s", cli.HumanTime(fresh), cli.HumanTime(aged)))

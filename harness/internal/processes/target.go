@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/result"
@@ -36,7 +36,7 @@ var sqlMixes = map[string]string{validate.ProcessTransactions: "transactions", v
 // measureSQL measures transactions and both mixes of queries, and checks the data.
 func (s *session) measureSQL(ctx context.Context, t target) (err error) {
 	loops := map[string]loop{}
-	for _, function := range sorting.Keys(sqlMixes) {
+	for _, function := range slices.Sorted(maps.Keys(sqlMixes)) {
 		count := s.Queries
 		if function == validate.ProcessTransactions {
 			count = s.Transactions
@@ -93,7 +93,7 @@ func (s *session) needsSample(name string, taken, planned int) bool {
 }
 
 func (s *session) warm(ctx context.Context, cases map[string]loop) error {
-	for _, name := range sorting.Keys(cases) {
+	for _, name := range slices.Sorted(maps.Keys(cases)) {
 		s.Progress(name + ", warming up")
 		if _, err := cases[name].run(ctx, min(warmUp, 2*cases[name].length)); err != nil {
 			return err
@@ -105,7 +105,7 @@ func (s *session) warm(ctx context.Context, cases map[string]loop) error {
 // measureRound writes a sample of each case, and returns their figures by name.
 func (s *session) measureRound(ctx context.Context, t target, cases map[string]loop, round, rounds int) (map[string]figures, error) {
 	all := map[string]figures{}
-	for _, name := range sorting.Keys(cases) {
+	for _, name := range slices.Sorted(maps.Keys(cases)) {
 		s.Progress(fmt.Sprintf("%s, sample %d of %d", name, round+1, rounds))
 		x, values, err := t.meter(ctx, cases[name])
 		if err != nil {

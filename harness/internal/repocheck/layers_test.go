@@ -61,7 +61,7 @@ const accountPackage = "consensus/account"
 
 // consensusPackages orders the packages of the lowest layer: each may only import those before it. In
 // cluster and txn, the root package is the facade, and imports its subpackages.
-var consensusPackages = []string{accountPackage, "consensus/internal/atomicptr", "consensus/internal/linger", "consensus/internal/sockets", "consensus/internal/stacks", "consensus/folder", "consensus/codec", "consensus/raftlog", "consensus/transport", "consensus", "consensus/stream", "consensus/kv", "consensus/internal/unittests"}
+var consensusPackages = []string{accountPackage, "consensus/internal/linger", "consensus/internal/sockets", "consensus/internal/stacks", "consensus/folder", "consensus/codec", "consensus/raftlog", "consensus/transport", "consensus", "consensus/stream", "consensus/kv", "consensus/internal/unittests"}
 
 // txnParts orders the parts of package txn, which is their client: each may only import those before it. No other package may import the
 // internal ones. docs/internals/transactions.md describes them.

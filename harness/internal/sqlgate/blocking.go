@@ -14,7 +14,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/dbcopy"
@@ -117,7 +116,7 @@ func (g *gate) migrateUnderLoad(ctx context.Context, copied dbcopy.Copy, q *queu
 		if r.failure != nil && !errors.As(r.failure, new(*migration.StepError)) {
 			return r.failure
 		}
-		r.blocks = sorting.Collect(slices.Values(w.blocks), func(a, b *block) int { return cmp.Compare(b.longest, a.longest) })
+		r.blocks = slices.SortedStableFunc(slices.Values(w.blocks), func(a, b *block) int { return cmp.Compare(b.longest, a.longest) })
 		return errors.Join(err, w.err)
 	})
 }

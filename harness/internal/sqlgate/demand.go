@@ -2,11 +2,11 @@ package sqlgate
 
 import (
 	"cmp"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlgate/schemadiff"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
@@ -55,7 +55,7 @@ func (g *gate) demandOf(c schemadiff.Change) demand {
 	case schemadiff.Trigger:
 		d.verbs, isCompatible = schemadiff.Events(c.Before+" "+c.After), false
 		if m := triggerColumns.FindStringSubmatch(cmp.Or(c.After, c.Before)); m != nil {
-			d.names = sorting.Keys(schemadiff.ReachOfText(m[1]))
+			d.names = slices.Sorted(maps.Keys(schemadiff.ReachOfText(m[1])))
 		}
 	case schemadiff.Replication:
 		d.verbs, isCompatible = schemadiff.Updates|schemadiff.Deletes, false

@@ -3,11 +3,11 @@ package sqlgate
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlgate/migration"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlgate/schemadiff"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
@@ -178,7 +178,7 @@ func (q *quietRun) findRewrites(ctx context.Context, conn *pgconn.PgConn, s migr
 	if reach, _ := q.dependencies.Reach(s.Text); isProcedure && reach.Does(schemadiff.Any, "alter") {
 		q.unseen = append(q.unseen, s)
 	}
-	for _, oid := range sorting.Keys(after) {
+	for _, oid := range slices.Sorted(maps.Keys(after)) {
 		old, existed := before[oid]
 		if size, isOld := q.rows[after[oid].table]; isProcedure && isOld && !existed { // it cannot build an index concurrently
 			q.addHazard(hazard{heldLock{after[oid].table, "ShareLock", s}, s, after[oid].table, size, false})

@@ -2,11 +2,11 @@ package sqlgate
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlgate/migration"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlgate/schemadiff"
@@ -65,7 +65,7 @@ func (q *quietRun) notingIndexes(observe migration.Observer) migration.Observer 
 // judgeIndexGaps finds the steps that drop an index which a statement needs, before a later commit gives it another.
 func (g *gate) judgeIndexGaps(judgementOf func(migration.Step) *judgement) {
 	h := &g.applied.indexes
-	for _, oid := range sorting.Keys(h.byOID) {
+	for _, oid := range slices.Sorted(maps.Keys(h.byOID)) {
 		old := h.byOID[oid]
 		isDropped := old.first == 0 && old.last < len(h.commits)-1
 		if !isDropped || g.staysSmall(old.table) || g.isUnusedIndex(schemadiff.ID{Table: old.table, Name: old.firstName}) {

@@ -15,7 +15,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/dbcopy"
@@ -112,7 +111,7 @@ func (g *IndexGate) Judge(ctx context.Context, indexes []diagnosis.Index, prepar
 		}
 		dearestFirst := func(st statmix.Sampled) []string { // callsTime may end before the last call
 			calls := slices.DeleteFunc(slices.Clone(st.Calls), func(sql string) bool { return !needsBefore(sql) })
-			sorting.Stable(calls, func(a, b string) int { return cmp.Compare(after[b].weight(), after[a].weight()) })
+			slices.SortStableFunc(calls, func(a, b string) int { return cmp.Compare(after[b].weight(), after[a].weight()) })
 			return calls
 		}
 		if err := g.run(ctx, g.before, dearestFirst); err != nil {

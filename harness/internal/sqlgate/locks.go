@@ -7,7 +7,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlgate/migration"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
@@ -71,7 +70,7 @@ func (s *lockSet) update(rows []sqlrows.Row, step migration.Step) {
 			now = append(now, l)
 		}
 	}
-	sorting.Stable(now, func(a, b heldLock) int {
+	slices.SortStableFunc(now, func(a, b heldLock) int {
 		return cmp.Or(slices.Index(blockingModes, a.mode)-slices.Index(blockingModes, b.mode), cmp.Compare(a.table.Name, b.table.Name))
 	})
 	s.held = now

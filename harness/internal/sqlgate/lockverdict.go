@@ -15,7 +15,6 @@ import (
 	benchmarks "github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/dbcopy"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlgate/migration"
@@ -177,7 +176,7 @@ func (g *gate) judgeLocks(run *loadedRun, queues []queue) *migrationReport {
 			j.Verdict = benchmarks.Inconclusive
 		}
 	}
-	sorting.Stable(m.Locks, func(a, b *judgement) int { return cmp.Or(cmp.Compare(a.File, b.File), a.Line-b.Line) })
+	slices.SortStableFunc(m.Locks, func(a, b *judgement) int { return cmp.Or(cmp.Compare(a.File, b.File), a.Line-b.Line) })
 	// With --after the old scripts are not meant to run on the new schema.
 	before, _ := g.before.failureShare()
 	after, _ := g.after.failureShare()

@@ -12,7 +12,6 @@ import (
 
 	benchmarks "github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlgate/schemadiff"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
@@ -177,7 +176,7 @@ func (g *gate) judgeAccess(r *row, st *statement) {
 		return
 	}
 	before, after := g.before.wholeScans(st.before.Plan), g.after.wholeScans(st.after.Plan)
-	for _, table := range sorting.Collect(maps.Keys(before), func(a, b trace.Relation) int { return cmp.Compare(a.Name, b.Name) }) {
+	for _, table := range slices.SortedStableFunc(maps.Keys(before), func(a, b trace.Relation) int { return cmp.Compare(a.Name, b.Name) }) {
 		// These plans are not those that the costs would choose, so a change must explain the difference.
 		hasLost := slices.ContainsFunc(g.changes, func(c schemadiff.Change) bool {
 			if c.Kind == schemadiff.Index {

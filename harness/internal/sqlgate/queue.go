@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlgate/schemadiff"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
@@ -57,7 +56,7 @@ func (g *gate) findQueues() (all []queue) {
 		longest := slices.MaxFunc(rivals, func(a, b longTransaction) int { return cmp.Compare(a.length, b.length) })
 		all = append(all, queue{l, longest, min(longest.length, cmp.Or(timeout, longest.length)), g.applied.isSequence[l.table]})
 	}
-	sorting.Func(all, func(a, b queue) int {
+	slices.SortFunc(all, func(a, b queue) int {
 		return cmp.Or(cmp.Compare(b.wait, a.wait), g.applied.order[a.step]-g.applied.order[b.step], cmp.Compare(a.String(), b.String()))
 	})
 	return slices.CompactFunc(all, func(a, b queue) bool { return a.step == b.step })

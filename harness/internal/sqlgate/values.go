@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"hash/maphash"
+	"maps"
 	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlgate/schemadiff"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
@@ -140,7 +140,7 @@ func (g *gate) judgeValues(j *judgement, c schemadiff.Change, met []*statement) 
 			}
 		}
 	}
-	for _, reason := range sorting.Keys(isDoubtful)[:min(len(isDoubtful), shownStatements)] {
+	for _, reason := range slices.Sorted(maps.Keys(isDoubtful))[:min(len(isDoubtful), shownStatements)] {
 		if isDoubtful[reason] {
 			j.leaveOpen(reason + ", unless other rows or another plan explain that")
 		} else {

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/datacheck"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
@@ -130,7 +130,7 @@ func (p *arguments) workloadArgs() []string {
 	if p.Workload != nil && p.Options.Seed != 1 { // its tables depend on it
 		args = append(args, "--random-seed", fmt.Sprint(p.Options.Seed))
 	}
-	for _, name := range sorting.Keys(p.Options.Variables) {
+	for _, name := range slices.Sorted(maps.Keys(p.Options.Variables)) {
 		args = append(args, "-D", publish.Variable(name, p.Options.Variables[name]))
 	}
 	return args

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/dbcopy"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
@@ -63,7 +62,7 @@ func SampleCalls(ctx context.Context, statements []Statement, copied dbcopy.Copy
 		}
 	}
 	order := map[bool]int{true: 1}
-	sorting.Stable(all, func(a, b Sampled) int { return order[a.mayWrite] - order[b.mayWrite] })
+	slices.SortStableFunc(all, func(a, b Sampled) int { return order[a.mayWrite] - order[b.mayWrite] })
 	return all, nil
 }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
@@ -266,7 +265,7 @@ func text(scripts []*script, total float64) string {
 		calls += s.Calls
 		maps.Copy(queries, s.start)
 	}
-	for _, name := range sorting.Keys(queries) {
+	for _, name := range slices.Sorted(maps.Keys(queries)) {
 		fmt.Fprintf(&start, "select (%s) as %s \\gset\n", queries[name], name)
 	}
 	for _, s := range scripts {

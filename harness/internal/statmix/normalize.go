@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
 )
@@ -91,7 +90,7 @@ func parametersOf(sql string) (numbers []int) {
 		numbers = append(numbers, n)
 		return ""
 	})
-	sorting.Ordered(numbers)
+	slices.Sort(numbers)
 	return slices.Compact(numbers)
 }
 
@@ -216,7 +215,7 @@ func groupByShape(statements []Statement) (all []*family) {
 	for _, f := range all {
 		f.summarize(members[f.shape])
 	}
-	sorting.Stable(all, func(a, b *family) int { return cmp.Compare(b.Milliseconds, a.Milliseconds) })
+	slices.SortStableFunc(all, func(a, b *family) int { return cmp.Compare(b.Milliseconds, a.Milliseconds) })
 	return all
 }
 
@@ -227,7 +226,7 @@ func (f *family) summarize(members []Statement) {
 			f.roles = append(f.roles, st.Role)
 		}
 	}
-	sorting.Stable(members, func(a, b Statement) int { return len(a.Query) - len(b.Query) })
+	slices.SortStableFunc(members, func(a, b Statement) int { return len(a.Query) - len(b.Query) })
 	calls := 0.0
 	for _, st := range members {
 		if 2*calls <= f.Calls {

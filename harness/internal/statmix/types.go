@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/workload"
 )
 
@@ -50,7 +49,7 @@ func addCast(ctx context.Context, conn *pgconn.PgConn, sql string, refusal *pgco
 	case "42725", "42883", "42804": // an ambiguous or unknown function or operator; another type than expected
 		const nearest = 6
 		at := int(refusal.Position)
-		sorting.Stable(uncast, func(a, b []int) int { return max(a[0]-at, 4*(at-a[0])) - max(b[0]-at, 4*(at-b[0])) }) // arguments follow their function
+		slices.SortStableFunc(uncast, func(a, b []int) int { return max(a[0]-at, 4*(at-a[0])) - max(b[0]-at, 4*(at-b[0])) }) // arguments follow their function
 		for _, m := range uncast[:min(len(uncast), nearest)] {
 			for _, name := range []string{"::int", "::bool", "::text", "::interval"} {
 				candidate := sql[:m[1]] + name + sql[m[1]:]

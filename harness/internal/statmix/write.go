@@ -3,6 +3,7 @@ package statmix
 import (
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -11,7 +12,6 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
 	"github.com/phantomdb/phantomdb/query/parse"
 )
@@ -198,7 +198,7 @@ func (d *draft) makeRoom(r *reference, x *diagnosis.Existing) {
 		}
 	}
 	var rows []string
-	for _, offset := range sorting.Keys(conditions) {
+	for _, offset := range slices.Sorted(maps.Keys(conditions)) {
 		rows = append(rows, strings.Join(conditions[offset], " and "))
 	}
 	from := r.table.SQL + " where " + strings.Join(rows, " or ")

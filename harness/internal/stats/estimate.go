@@ -2,10 +2,9 @@ package stats
 
 import (
 	"math"
+	"slices"
 
 	moremath "github.com/aclements/go-moremath/stats"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // An Estimate is the center of some values, with a confidence interval.
@@ -28,7 +27,7 @@ func StudentMean(values []float64, confidence float64) Estimate {
 
 // TrimmedMean returns the mean without a tenth of the values at each end, with the interval of Tukey and McLaughlin (1963).
 func TrimmedMean(values []float64, confidence float64) Estimate {
-	sorted := sorting.Copy(values)
+	sorted := slices.Sorted(slices.Values(values))
 	n, cut := len(sorted), len(sorted)/10
 	kept := sorted[cut : n-cut]
 	center := Mean(kept)

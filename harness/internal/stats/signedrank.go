@@ -3,8 +3,7 @@ package stats
 import (
 	"cmp"
 	"math"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
+	"slices"
 )
 
 // SignedRank applies Wilcoxon's signed-rank test, which assumes independent values that are symmetric around their center. Without values
@@ -35,7 +34,7 @@ func walshAverages(d []float64) []float64 {
 			means = append(means, (a+b)/2)
 		}
 	}
-	sorting.Ordered(means)
+	slices.Sort(means)
 	return means
 }
 
@@ -68,7 +67,7 @@ func SignedRankP(d []float64) float64 {
 	if len(values) == 0 {
 		return 1
 	}
-	sorting.Func(values, func(a, b float64) int { return cmp.Compare(math.Abs(a), math.Abs(b)) })
+	slices.SortFunc(values, func(a, b float64) int { return cmp.Compare(math.Abs(a), math.Abs(b)) })
 	ranks := make([]int, 0, len(values))
 	up, all := 0, 0
 	for first := 0; first < len(values); first = len(ranks) {

@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	moremath "github.com/aclements/go-moremath/stats"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // Mean returns the arithmetic mean, 0 of no values.
@@ -23,7 +21,7 @@ func Median(values []float64) float64 {
 		return 0
 	}
 	if !slices.IsSorted(values) {
-		values = sorting.Copy(values)
+		values = slices.Sorted(slices.Values(values))
 	}
 	middle := len(values) / 2
 	if len(values)%2 == 0 {

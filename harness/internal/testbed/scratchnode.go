@@ -3,9 +3,9 @@ package testbed
 import (
 	"context"
 	"crypto/rand"
+	"maps"
+	"slices"
 	"strings"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // A ScratchNode is a cluster of one node in a temporary directory, for a copy of the user's data. Its clients need a password that
@@ -18,7 +18,7 @@ type NodeSettings map[string]string
 
 func (s NodeSettings) flagsAndVariables() (flags, variables []string) {
 	flags = []string{"--http", "none"}
-	for _, name := range sorting.Keys(s) {
+	for _, name := range slices.Sorted(maps.Keys(s)) {
 		if !strings.HasPrefix(name, "--") {
 			variables = append(variables, name+"="+s[name])
 		} else if s[name] != "" {

@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
@@ -87,7 +86,7 @@ func footprintOf(statements []trace.Statement) (f footprint) {
 			}
 		}
 	}
-	f.Indexes = slices.Compact(sorting.Copy(f.Indexes))
+	f.Indexes = slices.Compact(slices.Sorted(slices.Values(f.Indexes)))
 	return f
 }
 
@@ -133,7 +132,7 @@ func (t *tuner) checkup(ctx context.Context) (checkup, error) {
 			}
 			c.Statements = append(c.Statements, d)
 		}
-		sorting.Stable(c.Statements, func(a, b diagnosed) int { return cmp.Compare(b.Share, a.Share) })
+		slices.SortStableFunc(c.Statements, func(a, b diagnosed) int { return cmp.Compare(b.Share, a.Share) })
 		c.footprint = footprintOf(traced)
 		return c, nil
 	})

@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
@@ -86,10 +85,10 @@ func (c checkup) candidates() (list []candidate) {
 				list[i].share, plans = list[i].share+s.Share, append(plans, s.Outline)
 			}
 		}
-		sorting.Ordered(plans)
+		slices.Sort(plans)
 		list[i].plans = strings.Join(plans, "\n")
 	}
-	sorting.Stable(list, func(a, b candidate) int { return cmp.Compare(b.share, a.share) })
+	slices.SortStableFunc(list, func(a, b candidate) int { return cmp.Compare(b.share, a.share) })
 	return list
 }
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/dbcopy"
 )
@@ -83,7 +82,7 @@ func nodeKnobs(memoryBytes, cpus int, getenv func(string) string) (knobs []knob)
 		for _, n := range numbers {
 			values = append(values, strconv.Itoa(n))
 		}
-		sorting.Func(values, func(a, b string) int { return cmp.Or(cmp.Compare(magnitude(a), magnitude(b)), cmp.Compare(a, b)) })
+		slices.SortFunc(values, func(a, b string) int { return cmp.Or(cmp.Compare(magnitude(a), magnitude(b)), cmp.Compare(a, b)) })
 		values = slices.Compact(values)
 		i := slices.Index(values, current)
 		return knob{Name: name, Scope: ofNode, Values: values, Current: i, Guess: i}
@@ -137,7 +136,7 @@ func knobsOf(list []allowed, source *dbcopy.Source, clients int, mayChange func(
 			return v == s.Value || isLimited && (magnitude(v) > limit || magnitude(v) < magnitude(s.Value)) || !isValid(a.name, v)
 		})
 		k.Values = append(k.Values, s.Value)
-		sorting.Stable(k.Values, func(a, b string) int { return cmp.Compare(magnitude(a), magnitude(b)) })
+		slices.SortStableFunc(k.Values, func(a, b string) int { return cmp.Compare(magnitude(a), magnitude(b)) })
 		if k.Current, k.Guess = slices.Index(k.Values, s.Value), slices.Index(k.Values, a.guess); k.Guess < 0 {
 			k.Guess = k.Current
 		}

@@ -19,7 +19,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/redact"
@@ -130,7 +129,7 @@ func (l *lab) summarize(pairs []pair) *measurement {
 			m.Effects = append(m.Effects, e)
 		}
 	}
-	sorting.Stable(m.Effects, func(a, b effect) int { return cmp.Compare(b.weight, a.weight) })
+	slices.SortStableFunc(m.Effects, func(a, b effect) int { return cmp.Compare(b.weight, a.weight) })
 	return m
 }
 

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/paired"
 	"github.com/phantomdb/phantomdb/harness/internal/tune/search"
 )
@@ -120,6 +119,6 @@ func byEffect(knobs []knob, winner search.Winner) configuration {
 		effects[k.Name] = winner.Effects[i]
 	}
 	changes := settingChanges(knobs, winner.Configuration)
-	sorting.Stable(changes, func(a, b change) int { return cmp.Compare(effects[b.setting], effects[a.setting]) })
+	slices.SortStableFunc(changes, func(a, b change) int { return cmp.Compare(effects[b.setting], effects[a.setting]) })
 	return changes
 }

@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/outbound"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // ErrMissing says that there is no PostgreSQL on this machine.
@@ -80,7 +79,7 @@ func sortLatestFirst(dirs []string) {
 		v, _ := strconv.ParseFloat(versionInPath.FindString(dir), 64) // 0 if there is none
 		return v
 	}
-	sorting.Stable(dirs, func(a, b string) int { return cmp.Compare(version(b), version(a)) })
+	slices.SortStableFunc(dirs, func(a, b string) int { return cmp.Compare(version(b), version(a)) })
 }
 
 // A Server is a running PostgreSQL server.

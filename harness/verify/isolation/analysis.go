@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // ErrMalformed reports a history that cannot be checked.
@@ -245,7 +243,7 @@ func (a *analysis) orderRegister(p *keyState, givenOrder []uint64, reads []exter
 				lost = append(lost, v)
 			}
 		}
-		sorting.Ordered(lost)
+		slices.Sort(lost)
 		for _, v := range lost {
 			a.reportTransaction(LostWrite, p.writes[v].txn, "wrote %d to %s, which never had that value", v, p.name)
 		}

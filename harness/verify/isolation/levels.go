@@ -2,10 +2,9 @@ package isolation
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // A Level is an isolation level. Each forbids what the weaker ones before it forbid.
@@ -153,7 +152,7 @@ func (r *Report) Err() error {
 		b.WriteString("\n\t" + a.String())
 	}
 	found := len(list)
-	for _, name := range sorting.Keys(r.More) {
+	for _, name := range slices.Sorted(maps.Keys(r.More)) {
 		if name.Breaks() <= r.Level {
 			found += r.More[name]
 			fmt.Fprintf(&b, "\n\t%s: %d more", name, r.More[name])

@@ -15,9 +15,6 @@
 //	routine     the terms for operators, aggregates and casts
 //	lookup3     PostgreSQL's hash function
 //	scram       password verifiers
-//	atomicptr   atomic.Pointer in a form that compiles once
-//	sorting     the same for the sorts of package slices
-//	syncmap     the same for sync.Map
 //
 // The public package query/sqlstate belongs to this group too. So does internal/libm, which cannot move: that would rename its
 // benchmarks.

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 )
 
@@ -179,7 +178,7 @@ func (k *Monitor) recoverClockFloor(hasQuorum bool) {
 	if hasQuorum {
 		ctx, cancel := context.WithTimeout(k.host.Context, coldStartTimeout)
 		defer cancel()
-		if err := atomicptr.Load(k.host.Node).CatchUp(ctx); err != nil {
+		if err := k.host.Node.Load().CatchUp(ctx); err != nil {
 			k.host.Logger.Debug("txn: some shards do not show yet when they were last written", "err", err)
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 )
@@ -69,9 +68,9 @@ func (k *Monitor) AnnounceSubject(ctx context.Context, subject string, at hlc.Ti
 
 // checkNodeList returns an error if the list of nodes is too old for an announcement.
 func (k *Monitor) checkNodeList(ctx context.Context) error {
-	atomicptr.Load(k.host.Node).ConfirmView(ctx, maxNodeListAge*3/4)
-	if _, age := atomicptr.Load(k.host.Node).View(); age < 0 || age > maxNodeListAge {
-		return fmt.Errorf("txn: node %d has a list of nodes that is %v old, expected at most %v", atomicptr.Load(k.host.Node).ID(), age, maxNodeListAge)
+	k.host.Node.Load().ConfirmView(ctx, maxNodeListAge*3/4)
+	if _, age := k.host.Node.Load().View(); age < 0 || age > maxNodeListAge {
+		return fmt.Errorf("txn: node %d has a list of nodes that is %v old, expected at most %v", k.host.Node.Load().ID(), age, maxNodeListAge)
 	}
 	return nil
 }
@@ -115,7 +114,7 @@ func (k *Monitor) announceCommit(ctx context.Context, ts hlc.Timestamp) error {
 		tasks.Sleep(ctx, time.Until(t.lastSent.Add(announcePausePerNode*time.Duration(len(list)))))
 		t.lastSent = time.Now()
 	}
-	if why := atomicptr.Load(&k.failure); why != nil {
+	if why := k.failure.Load(); why != nil {
 		return why // before the wrong clock advances
 	}
 	at := max(ts, k.Wall()) // the commits that wait for the token have waited for this clock
@@ -131,7 +130,7 @@ const maxNodesWithoutPause = 8
 
 // IsClusterLarge reports whether an announcement has so many receivers that it is worth a wait to avoid it.
 func (k *Monitor) IsClusterLarge() bool {
-	s, _ := atomicptr.Load(k.host.Node).View()
+	s, _ := k.host.Node.Load().View()
 	return s.NodeCount() > maxNodesWithoutPause
 }
 
@@ -144,14 +143,14 @@ func (k *Monitor) announce(ctx context.Context, list []consensus.NodeID, q proto
 	req := q.Encode()
 	untils, errs := make([]hlc.Timestamp, len(list)), make([]error, len(list))
 	k.host.Parallel.ForEach(len(list), func(i int) {
-		b, err := atomicptr.Load(k.host.Node).CallNode(ctx, list[i], protocol.ServiceAnnounce, req)
+		b, err := k.host.Node.Load().CallNode(ctx, list[i], protocol.ServiceAnnounce, req)
 		var reply protocol.AnnounceReply
 		if err == nil {
 			reply, err = protocol.ParseAnnounceReply(b)
 		}
 		untils[i] = reply.Until
 		// Not this node's own clock, which is unchecked at its start: observe would accept any time from that.
-		if err == nil && list[i] != atomicptr.Load(k.host.Node).ID() {
+		if err == nil && list[i] != k.host.Node.Load().ID() {
 			err = k.Observe(reply.Now)
 		}
 		if err != nil {
@@ -204,7 +203,7 @@ func (k *Monitor) ObserveAnnounced(ctx context.Context, at hlc.Timestamp) error 
 // They include the startingNodes, from which it removes those that have joined or left since.
 func (k *Monitor) targets() (list []consensus.NodeID) {
 	now := time.Now()
-	s, age := atomicptr.Load(k.host.Node).View()
+	s, age := k.host.Node.Load().View()
 	asOf := now.Add(-age)
 	for _, n := range s.Nodes() {
 		if n.Condition != meta.Joining {
@@ -242,7 +241,7 @@ func (k *Monitor) advancePastAnnouncements(began time.Time, known bool) {
 // ObserveFrom moves the clock past a timestamp of another node, unless that is too far ahead.
 func (k *Monitor) ObserveFrom(ctx context.Context, node consensus.NodeID, at hlc.Timestamp) error {
 	// Other nodes can call between the start of this one and Serve.
-	if n := atomicptr.Load(k.host.Node); n != nil && n.ID() == node {
+	if n := k.host.Node.Load(); n != nil && n.ID() == node {
 		return nil
 	}
 	return k.ObserveAnnounced(ctx, at)

@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 )
@@ -56,14 +55,14 @@ type clusterClock struct {
 	onStep  func(step time.Duration) // for a larger step or a setback; called with mu held, before any reading has the new shift
 
 	mu   sync.Mutex // held while base is replaced
-	base atomicptr.Pointer[clockBase]
+	base atomic.Pointer[clockBase]
 }
 
 // init makes the hybrid clock c follow this clock, which begins without a shift.
 func (k *clusterClock) init(c *hlc.Clock, onStep func(time.Duration)) {
 	k.wall, k.began, k.maxStep, k.onStep = c.Follow(nil), time.Now(), maxStep(c), onStep
 	b := k.measureDrift()
-	atomicptr.Store(&k.base, &b)
+	k.base.Store(&b)
 	c.Follow(k.now)
 }
 
@@ -81,7 +80,7 @@ func (k *clusterClock) now() time.Time {
 
 // read returns cluster time, and the shift that it includes.
 func (k *clusterClock) read() (now time.Time, shift time.Duration) {
-	b, mono := atomicptr.Load(&k.base), k.mono()
+	b, mono := k.base.Load(), k.mono()
 	wall := time.Duration(k.wall().UnixNano())
 	if step := wall - mono - b.drift; step > k.maxStep || b.isSetback(step) { // a step, or the thread was suspended between the two readings
 		b, mono = k.rebase(), k.mono()
@@ -93,7 +92,7 @@ func (k *clusterClock) read() (now time.Time, shift time.Duration) {
 
 // shift returns the present shift. Without one it reads no clock.
 func (k *clusterClock) shift() time.Duration {
-	s := atomicptr.Load(&k.base).shift
+	s := k.base.Load().shift
 	if s.size == 0 {
 		return 0
 	}
@@ -104,7 +103,7 @@ func (k *clusterClock) shift() time.Duration {
 func (k *clusterClock) rebase() *clockBase {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	old, mono := atomicptr.Load(&k.base), k.mono()
+	old, mono := k.base.Load(), k.mono()
 	b := k.measureDrift()
 	b.shift = clockShift{old.shift.at(mono), mono}
 	switch step := b.drift - old.drift; {
@@ -114,7 +113,7 @@ func (k *clusterClock) rebase() *clockBase {
 	case old.isSetback(step):
 		k.onStep(step)
 	}
-	atomicptr.Store(&k.base, &b)
+	k.base.Store(&b)
 	return &b
 }
 
@@ -122,8 +121,8 @@ func (k *clusterClock) rebase() *clockBase {
 func (k *clusterClock) move(d time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	b, mono := atomicptr.Load(&k.base), k.mono()
-	atomicptr.Store(&k.base, &clockBase{b.drift, b.slack, clockShift{b.shift.at(mono) + d, mono}})
+	b, mono := k.base.Load(), k.mono()
+	k.base.Store(&clockBase{b.drift, b.slack, clockShift{b.shift.at(mono) + d, mono}})
 }
 
 // measureDrift returns a base with the difference between wall clock and monotonic time. Only its changes are meaningful. A busy machine
@@ -148,7 +147,7 @@ func (k *Monitor) Wall() hlc.Timestamp { return hlc.At(k.hybrid.Wall()) }
 // PeekClock returns the time of the node's clock without advancing it, for callers that have not checked it. It leaves out a cluster
 // time that may be wrong. If a node that has started an hour ahead advanced any clock, the whole cluster would have to skip that hour.
 func (k *Monitor) PeekClock() hlc.Timestamp {
-	if !k.anchored.Load() || atomicptr.Load(&k.failure) != nil {
+	if !k.anchored.Load() || k.failure.Load() != nil {
 		return k.hybrid.Last()
 	}
 	return max(k.hybrid.Last(), k.Wall())

@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 )
@@ -156,7 +155,7 @@ func (k *Monitor) AwaitVisible(ctx context.Context, ts hlc.Timestamp) error {
 	if err := k.ObserveAnnounced(ctx, ts); err != nil {
 		return err
 	}
-	s := atomicptr.Load(&k.standing)
+	s := k.standing.Load()
 	switch {
 	case ts > s.until:
 		sometimes("a node that is out of touch commits")
@@ -232,7 +231,7 @@ func (k *Monitor) announceTo(ctx context.Context, to peerFloor, ts hlc.Timestamp
 	}
 	// Above the commits that wait for the token, but not so far that the peer has to wait for them.
 	at := max(ts, min(k.hybrid.Last(), hlc.At(to.at(k.clock.mono())).Add(k.hybrid.Bound())))
-	if _, err := atomicptr.Load(k.host.Node).CallNode(ctx, p.id, protocol.ServiceAnnounce, protocol.AnnounceRequest{At: at}.Encode()); err != nil {
+	if _, err := k.host.Node.Load().CallNode(ctx, p.id, protocol.ServiceAnnounce, protocol.AnnounceRequest{At: at}.Encode()); err != nil {
 		return false
 	}
 	p.announced = at

@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 )
 
@@ -18,8 +17,8 @@ import (
 // cannot tell a step of its wall clock from a suspension, during which the monotonic clock stands still. Requests wait instead of
 // failing, because leases and locks must outlast a step that does no harm.
 type clockGate struct {
-	doubt   atomicptr.Pointer[clockDoubt] // nil while the gate is open
-	changed chan struct{}                 // asks Run for a comparison
+	doubt   atomic.Pointer[clockDoubt] // nil while the gate is open
+	changed chan struct{}              // asks Run for a comparison
 
 	mu      sync.Mutex
 	changes atomic.Uint64 // changed under mu; counts the events that invalidate earlier readings of clocks
@@ -34,7 +33,7 @@ type clockDoubt struct {
 // init closes the gate for the node's start.
 func (g *clockGate) init() {
 	g.changed = make(chan struct{}, 1)
-	atomicptr.Store(&g.doubt, &clockDoubt{opened: make(chan struct{})})
+	g.doubt.Store(&clockDoubt{opened: make(chan struct{})})
 }
 
 // noteChange invalidates the comparison in progress and asks for another one. Unless why is nil, it also closes the gate.
@@ -42,10 +41,10 @@ func (g *clockGate) noteChange(why *protocol.SkewedError) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.changes.Add(1)
-	if old := atomicptr.Load(&g.doubt); why != nil && old != nil {
-		atomicptr.Store(&g.doubt, &clockDoubt{why, old.opened})
+	if old := g.doubt.Load(); why != nil && old != nil {
+		g.doubt.Store(&clockDoubt{why, old.opened})
 	} else if why != nil {
-		atomicptr.Store(&g.doubt, &clockDoubt{why, make(chan struct{})})
+		g.doubt.Store(&clockDoubt{why, make(chan struct{})})
 	}
 	select {
 	case g.changed <- struct{}{}:
@@ -60,15 +59,15 @@ func (g *clockGate) count() uint64 { return g.changes.Load() }
 func (g *clockGate) open(seen uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if d := atomicptr.Load(&g.doubt); d != nil && g.count() == seen {
-		atomicptr.Store(&g.doubt, nil)
+	if d := g.doubt.Load(); d != nil && g.count() == seen {
+		g.doubt.Store(nil)
 		close(d.opened)
 	}
 }
 
 // why returns the reason for a doubt, or nil if there is none.
 func (g *clockGate) why() *protocol.SkewedError {
-	if d := atomicptr.Load(&g.doubt); d != nil {
+	if d := g.doubt.Load(); d != nil {
 		return d.why
 	}
 	return nil
@@ -77,23 +76,23 @@ func (g *clockGate) why() *protocol.SkewedError {
 // Check returns a *SkewedError while the node is fenced, or its clock is in doubt or suspected.
 func (k *Monitor) Check() error {
 	k.clock.read() // detects a step
-	if why := cmp.Or(k.gate.why(), atomicptr.Load(&k.failure), atomicptr.Load(&k.suspicion)); why != nil {
-		return cmp.Or(atomicptr.Load(&k.failure), why)
+	if why := cmp.Or(k.gate.why(), k.failure.Load(), k.suspicion.Load()); why != nil {
+		return cmp.Or(k.failure.Load(), why)
 	}
 	return nil
 }
 
 // IsTimeChecked reports whether cluster time is neither in doubt nor wrong, as of its latest reading.
 func (k *Monitor) IsTimeChecked() bool {
-	return atomicptr.Load(&k.gate.doubt) == nil && atomicptr.Load(&k.failure) == nil
+	return k.gate.doubt.Load() == nil && k.failure.Load() == nil
 }
 
 // AwaitClockCheck waits until cluster time is not in doubt. It returns a *SkewedError if the node is fenced.
 func (k *Monitor) AwaitClockCheck(ctx context.Context) error {
 	for {
-		k.clock.read()                         // detects a step
-		doubt := atomicptr.Load(&k.gate.doubt) // first, because a comparison fences the node before it opens the gate
-		if why := atomicptr.Load(&k.failure); why != nil {
+		k.clock.read()               // detects a step
+		doubt := k.gate.doubt.Load() // first, because a comparison fences the node before it opens the gate
+		if why := k.failure.Load(); why != nil {
 			return why
 		}
 		if doubt == nil {

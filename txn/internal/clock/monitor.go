@@ -13,7 +13,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 )
@@ -34,8 +33,8 @@ const (
 
 // A Host is what a Monitor needs of its node. All fields must be set.
 type Host struct {
-	Context    context.Context                  // ends when the node closes
-	Node       *atomicptr.Pointer[cluster.Node] // holds nil until the node has started; requests can arrive sooner
+	Context    context.Context               // ends when the node closes
+	Node       *atomic.Pointer[cluster.Node] // holds nil until the node has started; requests can arrive sooner
 	Logger     *slog.Logger
 	Background *tasks.Group
 	Parallel   *tasks.Queue
@@ -57,16 +56,16 @@ type Monitor struct {
 	clock clusterClock
 	gate  clockGate
 
-	failure   atomicptr.Pointer[protocol.SkewedError] // why the node is fenced, nil if it serves
-	suspicion atomicptr.Pointer[protocol.SkewedError] // why it will be fenced after wallGrace, nil if its wall clock is in order
-	started   atomic.Bool                             // the comparisons of the start are over
-	confirmed atomic.Bool                             // enough peers have answered since the start to judge the clock
-	anchored  atomic.Bool                             // the node has served with a cluster time that another node shares, if it needs one
-	stored    atomic.Uint64                           // the timestamp of the latest command that a replica has applied
-	void      atomic.Uint64                           // transactions that began below this timestamp must not read: see CheckBegunInTime
-	verdict   atomicptr.Pointer[hlc.Verdict]          // latest result for the wall clocks
-	outlier   atomic.Uint64                           // see findOutlier
-	standing  atomicptr.Pointer[standing]
+	failure   atomic.Pointer[protocol.SkewedError] // why the node is fenced, nil if it serves
+	suspicion atomic.Pointer[protocol.SkewedError] // why it will be fenced after wallGrace, nil if its wall clock is in order
+	started   atomic.Bool                          // the comparisons of the start are over
+	confirmed atomic.Bool                          // enough peers have answered since the start to judge the clock
+	anchored  atomic.Bool                          // the node has served with a cluster time that another node shares, if it needs one
+	stored    atomic.Uint64                        // the timestamp of the latest command that a replica has applied
+	void      atomic.Uint64                        // transactions that began below this timestamp must not read: see CheckBegunInTime
+	verdict   atomic.Pointer[hlc.Verdict]          // latest result for the wall clocks
+	outlier   atomic.Uint64                        // see findOutlier
+	standing  atomic.Pointer[standing]
 	slowest   atomic.Uint64 // the peer whose clock is certainly furthest behind, 0 if none is
 
 	readingsMu sync.Mutex
@@ -92,9 +91,9 @@ func (k *Monitor) Init(c *hlc.Clock, host Host) {
 	k.announcer.init()
 	k.roundTrips.init()
 	k.offsets, k.reports = hlc.NewOffsets(c.Bound()), map[uint64]clockReport{}
-	atomicptr.Store(&k.verdict, &hlc.Verdict{})
+	k.verdict.Store(&hlc.Verdict{})
 	k.tracked = map[consensus.NodeID]*trackedPeer{}
-	atomicptr.Store(&k.standing, &standing{})
+	k.standing.Store(&standing{})
 	k.gate.init()
 	k.clock.init(c, func(step time.Duration) {
 		if step.Abs() <= maxStep(c) { // only the peers' floors are in doubt
@@ -103,16 +102,16 @@ func (k *Monitor) Init(c *hlc.Clock, host Host) {
 		}
 		k.gate.noteChange(&protocol.SkewedError{Offset: step.Abs(), Limit: maxStep(c), Bound: c.Bound()})
 	})
-	k.tripsDrift = atomicptr.Load(&k.clock.base).drift
+	k.tripsDrift = k.clock.base.Load().drift
 }
 
 // isServing reports whether other nodes may follow this one's cluster time, which then must not go back.
 func (k *Monitor) isServing() bool {
-	return k.started.Load() && k.confirmed.Load() && atomicptr.Load(&k.failure) == nil
+	return k.started.Load() && k.confirmed.Load() && k.failure.Load() == nil
 }
 
 // IsFenced reports whether the node must serve nothing, because its clock is wrong.
-func (k *Monitor) IsFenced() bool { return atomicptr.Load(&k.failure) != nil }
+func (k *Monitor) IsFenced() bool { return k.failure.Load() != nil }
 
 // IsConfirmed reports whether enough peers have answered since the start to judge the clock.
 func (k *Monitor) IsConfirmed() bool { return k.confirmed.Load() }
@@ -124,7 +123,7 @@ func (k *Monitor) IsAnchored() bool { return k.anchored.Load() }
 func (k *Monitor) Shift() time.Duration { return k.clock.shift() }
 
 // LastVerdict returns the result of the latest comparison of wall clocks.
-func (k *Monitor) LastVerdict() hlc.Verdict { return *atomicptr.Load(&k.verdict) }
+func (k *Monitor) LastVerdict() hlc.Verdict { return *k.verdict.Load() }
 
 // Run calls compareClocks periodically, and after each change of the clock, until the participant is closed.
 func (k *Monitor) Run() {
@@ -133,7 +132,7 @@ func (k *Monitor) Run() {
 			k.gate.open(k.changes)
 		}
 		wait := compareInterval
-		if atomicptr.Load(&k.failure) != nil || !k.confirmed.Load() || atomicptr.Load(&k.suspicion) != nil || !k.IsInStanding(k.PeekClock()) {
+		if k.failure.Load() != nil || !k.confirmed.Load() || k.suspicion.Load() != nil || !k.IsInStanding(k.PeekClock()) {
 			wait = fencedCompareInterval
 		}
 		t := time.NewTimer(wait)
@@ -177,7 +176,7 @@ func (k *Monitor) hasServingPeer() bool {
 // awaitMembership waits until the cluster's state shows this node as live in its present epoch, and reports
 // whether it does. It gives up after membershipTimeout, because the nodes that have the state may be down.
 func (k *Monitor) awaitMembership() bool {
-	n := atomicptr.Load(k.host.Node)
+	n := k.host.Node.Load()
 	ctx, cancel := context.WithTimeout(k.host.Context, membershipTimeout)
 	defer cancel()
 	_, err := n.Await(ctx, func(s *meta.State) bool {
@@ -208,7 +207,7 @@ func (k *Monitor) compareClocks() (decided bool) {
 		}
 		times, walls := k.judgeClocks(peers)
 		if k.host.Context.Err() == nil && k.gate.count() == k.changes {
-			atomicptr.Store(&k.verdict, &walls)
+			k.verdict.Store(&walls)
 			k.endComparison(peers, sampled, isSparse)
 			wasFenced := k.IsFenced()
 			if wasFenced { // peers ignore a clock that they have seen fenced
@@ -284,7 +283,7 @@ func majorityAgrees(v hlc.Verdict) bool { return 2*(v.Known-v.Far+1) > v.Peers+1
 // fenceOrServe fences the node or lets it serve, by the verdicts on its cluster time and its wall clock. A fenced node gives up its
 // leases and leaderships. The result is that of compareClocks.
 func (k *Monitor) fenceOrServe(times, walls hlc.Verdict) (decided bool) {
-	n := atomicptr.Load(k.host.Node)
+	n := k.host.Node.Load()
 	view, _ := n.View()
 	_, listed := view.Node(n.ID()) // else the node does not know its peers
 	// A majority agrees, or all have answered.
@@ -293,7 +292,7 @@ func (k *Monitor) fenceOrServe(times, walls hlc.Verdict) (decided bool) {
 	}
 	k.judgeWallClock(walls)
 	why := k.reasonToFence(times, walls)
-	atomicptr.Store(&k.failure, why)
+	k.failure.Store(why)
 	if why != nil {
 		if k.started.Load() {
 			k.gate.open(k.changes) // requests need not wait for the transfers
@@ -316,14 +315,14 @@ func (k *Monitor) fenceOrServe(times, walls hlc.Verdict) (decided bool) {
 // judgeWallClock suspects the wall clock after a step, or if a majority disagrees with it, until a majority agrees.
 func (k *Monitor) judgeWallClock(walls hlc.Verdict) {
 	bound := k.hybrid.Bound()
-	why := cmp.Or(k.gate.why(), atomicptr.Load(&k.suspicion))
+	why := cmp.Or(k.gate.why(), k.suspicion.Load())
 	switch {
 	case majorityAgrees(walls):
 		why = nil
 	case walls.Fence(), why != nil && walls.Far > 0:
 		why = &protocol.SkewedError{Offset: walls.Worst, Node: walls.Node, Limit: bound * 4 / 5, Bound: bound}
 	}
-	if atomicptr.Swap(&k.suspicion, why) == nil {
+	if k.suspicion.Swap(why) == nil {
 		k.suspectedAt = time.Now()
 	}
 }
@@ -333,24 +332,24 @@ func (k *Monitor) judgeWallClock(walls hlc.Verdict) {
 func (k *Monitor) reasonToFence(times, walls hlc.Verdict) *protocol.SkewedError {
 	bound := k.hybrid.Bound()
 	behind := max(hlc.Timestamp(k.stored.Load()), k.hybrid.Last()).Sub(k.Wall())
-	switch before := atomicptr.Load(&k.failure); {
+	switch before := k.failure.Load(); {
 	case times.Fence(), times.Far > 0 && !k.confirmed.Load():
 		return &protocol.SkewedError{Offset: times.Worst, Node: times.Node, Limit: bound * 4 / 5, Bound: bound}
 	case before != nil && !(majorityAgrees(times) && majorityAgrees(walls)):
 		return before
-	case behind > bound && (before != nil || atomicptr.Load(&k.gate.doubt) != nil):
+	case behind > bound && (before != nil || k.gate.doubt.Load() != nil):
 		return &protocol.SkewedError{Offset: behind, Limit: bound, Bound: bound}
 	case time.Since(k.suspectedAt) < wallGrace:
 		return nil
 	}
-	return atomicptr.Load(&k.suspicion)
+	return k.suspicion.Load()
 }
 
 // giveUpLeases shuts down all leaseholders and transfers leadership to other replicas. It rotates the targets: one
 // of them may have a wrong clock too, or be down. Clients retry until a transfer has succeeded.
 func (k *Monitor) giveUpLeases(why *protocol.SkewedError) {
 	k.host.EndLeases(why)
-	n := atomicptr.Load(k.host.Node)
+	n := k.host.Node.Load()
 	s, _ := n.View()
 	ctx, cancel := context.WithTimeout(k.host.Context, compareTimeout)
 	defer cancel()

@@ -9,7 +9,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 )
@@ -25,7 +24,7 @@ type clockReport struct {
 // ServeClock returns cluster time.
 func (k *Monitor) ServeClock(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
 	q := protocol.ParseClock(req)
-	if q.Ask == protocol.AskToMeasure && atomicptr.Load(k.host.Node) != nil {
+	if q.Ask == protocol.AskToMeasure && k.host.Node.Load() != nil {
 		k.measureAnew(ctx, uint64(from))
 	}
 	serving := k.isServing() // first, because a node corrects its time before it serves
@@ -114,7 +113,7 @@ func (k *Monitor) awaitReading(ctx context.Context, peer uint64) (seen uint64, k
 
 // peers returns the other live nodes that this node knows.
 func (k *Monitor) peers() (list []uint64) {
-	n := atomicptr.Load(k.host.Node)
+	n := k.host.Node.Load()
 	s, _ := n.View()
 	for _, other := range s.Nodes() {
 		if other.Condition == meta.Live && other.ID != n.ID() {
@@ -126,7 +125,7 @@ func (k *Monitor) peers() (list []uint64) {
 
 // readClock asks a peer for its cluster time. Unless slowest is nil, it stores there the peer's slowest peer.
 func (k *Monitor) readClock(ctx context.Context, peer consensus.NodeID, slowest *uint64) (time.Time, clockReport, error) {
-	n := atomicptr.Load(k.host.Node)
+	n := k.host.Node.Load()
 	view, _ := n.View()
 	other, known := view.Node(peer)
 	q := protocol.ClockRequest{WantsReport: view.Format >= meta.FormatClockSample || (known && other.Formats.Max >= meta.FormatClockSample)}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // The bounds of the time that a node has for a request that it answers at once.
@@ -101,7 +100,7 @@ func (k *Monitor) CallTimed(ctx context.Context, node uint64, service string, re
 	began := time.Now()
 	short, cancel := context.WithTimeout(ctx, k.roundTrips.timeout(node))
 	defer cancel()
-	b, err := atomicptr.Load(k.host.Node).CallNode(short, consensus.NodeID(node), service, request)
+	b, err := k.host.Node.Load().CallNode(short, consensus.NodeID(node), service, request)
 	if err == nil {
 		k.roundTrips.record(node, time.Since(began))
 	} else if short.Err() != nil && ctx.Err() == nil {

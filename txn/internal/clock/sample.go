@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // If every node read every clock each second, an idle cluster would cost the square of its size. A node of a large cluster
@@ -52,9 +51,9 @@ func NeighboursOf(self uint64, peers []uint64) (list []uint64) {
 
 // maySample reports whether a sample can replace the comparison with all peers.
 func (k *Monitor) maySample(peers []uint64) bool {
-	view, _ := atomicptr.Load(k.host.Node).View()
-	return len(peers) > clockNeighbours+rotatingClocks && view.Format >= meta.FormatClockSample && k.confirmed.Load() && atomicptr.Load(&k.failure) == nil &&
-		atomicptr.Load(&k.suspicion) == nil
+	view, _ := k.host.Node.Load().View()
+	return len(peers) > clockNeighbours+rotatingClocks && view.Format >= meta.FormatClockSample && k.confirmed.Load() && k.failure.Load() == nil &&
+		k.suspicion.Load() == nil
 }
 
 // maySampleSparsely reports whether clocks drift by less than a round trip until sparse samples have covered all peers.
@@ -64,7 +63,7 @@ func (k *Monitor) maySampleSparsely(peers []uint64) bool {
 
 // nextSample returns the peers of the next sample, sorted. The rotating ones are evenly spaced, so that they are not all in one rack.
 func (k *Monitor) nextSample(peers []uint64, isSparse bool) (sample []uint64) {
-	self, rotating := uint64(atomicptr.Load(k.host.Node).ID()), sparseClocks
+	self, rotating := uint64(k.host.Node.Load().ID()), sparseClocks
 	if !isSparse {
 		sample, rotating = NeighboursOf(self, peers), rotatingClocks
 	}
@@ -126,7 +125,7 @@ func (k *Monitor) endComparison(peers []uint64, sampled, isSparse bool) {
 			p.floor = p.floor.lessDrift(last, k.comparedAt)
 		}
 	}
-	kept := append(NeighboursOf(uint64(atomicptr.Load(k.host.Node).ID()), peers), k.slowest.Load())
+	kept := append(NeighboursOf(uint64(k.host.Node.Load().ID()), peers), k.slowest.Load())
 	for _, peer := range peers {
 		if !slices.Contains(kept, peer) {
 			k.forget(peer)

@@ -9,7 +9,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 )
 
@@ -78,7 +77,7 @@ type ownStanding struct {
 
 // IsInStanding reports whether all acknowledged commits are below a timestamp that the node's clock has just returned.
 func (k *Monitor) IsInStanding(now hlc.Timestamp) bool {
-	s := atomicptr.Load(&k.standing)
+	s := k.standing.Load()
 	return s.isKnown && s.from <= now && now <= s.until && s.changes == k.gate.count()
 }
 
@@ -95,7 +94,7 @@ func (k *Monitor) publishStanding() {
 	if len(s.floors) > 0 {
 		s.lowest = lowestFloor(s.floors, k.clock.mono())
 	}
-	atomicptr.Store(&k.standing, s)
+	k.standing.Store(s)
 }
 
 // track returns the state of a peer, whose floor counts from the next standing on. The caller holds readingsMu.
@@ -113,7 +112,7 @@ func (k *Monitor) track(id consensus.NodeID) *trackedPeer {
 
 // renewMembership begins a comparison. It extends the node's term, and brings the tracked peers in line with the view.
 func (k *Monitor) renewMembership(clockChanged bool) {
-	n := atomicptr.Load(k.host.Node)
+	n := k.host.Node.Load()
 	n.ConfirmView(k.host.Context, largeClusterTerm*3/5)
 	k.readingsMu.Lock()
 	defer k.readingsMu.Unlock()
@@ -210,7 +209,7 @@ func (k *Monitor) introduceTo(peer consensus.NodeID) {
 	// The peer needs a round trip of its own to measure, so there are three.
 	ctx, cancel := context.WithTimeout(k.host.Context, max(compareTimeout, 2*k.roundTrips.timeout(uint64(peer))))
 	defer cancel()
-	if _, err := atomicptr.Load(k.host.Node).CallNode(ctx, peer, protocol.ServiceClock, protocol.ClockRequest{Ask: protocol.AskToMeasure}.Encode()); err != nil {
+	if _, err := k.host.Node.Load().CallNode(ctx, peer, protocol.ServiceClock, protocol.ClockRequest{Ask: protocol.AskToMeasure}.Encode()); err != nil {
 		return
 	}
 	if _, err := k.announce(ctx, []consensus.NodeID{peer}, protocol.AnnounceRequest{}); err != nil {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // The hooks in this file serve the tests of package txn, which cannot see the test files of this package. No other code calls them.
@@ -19,7 +18,7 @@ func DriftMeter(c *hlc.Clock) func() time.Duration {
 
 // PeerLag returns how far the slowest clock is behind, as far as the node knows.
 func (k *Monitor) PeerLag() time.Duration {
-	return k.hybrid.Wall().Sub(atomicptr.Load(&k.standing).lowest.at(k.clock.mono()))
+	return k.hybrid.Wall().Sub(k.standing.Load().lowest.at(k.clock.mono()))
 }
 
 // WakeAfter puts the node's clock in the state after a suspension, in which only the wall clock has advanced.
@@ -27,9 +26,9 @@ func (k *Monitor) WakeAfter(d time.Duration) {
 	c := &k.clock
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	b := *atomicptr.Load(&c.base)
+	b := *c.base.Load()
 	b.drift -= d
-	atomicptr.Store(&c.base, &b)
+	c.base.Store(&b)
 }
 
 // AnnounceTargets returns the nodes that receive announcements.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -104,7 +103,7 @@ func (p *Participant) LocalAttachment(ctx context.Context, key string) (value []
 	if value := p.attachments.get(key); value != nil {
 		return slices.Clone(value), true
 	}
-	n := atomicptr.Load(&p.node)
+	n := p.node.Load()
 	route, _ := n.Locate(key)
 	r, err := n.Replica(route.Shard)
 	if err != nil {

@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/latch"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -52,7 +51,7 @@ func (s *Leaseholder) checkFreeSpace() error {
 	if enough {
 		return nil
 	}
-	return &protocol.Refusal{Reason: protocol.DiskFull, Text: fmt.Sprintf("Node %d has %d MB left.", atomicptr.Load(&s.p.node).ID(), free>>20)}
+	return &protocol.Refusal{Reason: protocol.DiskFull, Text: fmt.Sprintf("Node %d has %d MB left.", s.p.node.Load().ID(), free>>20)}
 }
 
 // fill commits the packed rows of f with one proposal, and returns the commit timestamp. It latches the gaps that contain keys,

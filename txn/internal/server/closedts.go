@@ -12,7 +12,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/clock"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
@@ -77,7 +76,7 @@ func (c *closedSpans) highest() hlc.Timestamp { return hlc.Timestamp(c.latest.Lo
 
 // closesOutsideLog reports whether all nodes serve protocol.ServiceClose.
 func (p *Participant) closesOutsideLog() bool {
-	return atomicptr.Load(&p.node).Format() >= meta.FormatIdleShards
+	return p.node.Load().Format() >= meta.FormatIdleShards
 }
 
 // ClosedTimestamp returns the timestamp up to which a replica has every write, as a version or an intent.
@@ -88,7 +87,7 @@ func (p *Participant) ClosedTimestamp(r *cluster.Replica, store *mvcc.Store) hlc
 // loadClosedSpans reads and returns what the node has stored before a restart. For an idle cluster, only that shows the clock monitor which
 // time the cluster had reached.
 func (p *Participant) loadClosedSpans() []mvcc.ClosedSpan {
-	engine := atomicptr.Load(&p.engine)
+	engine := p.engine.Load()
 	if engine == nil {
 		return nil
 	}
@@ -110,7 +109,7 @@ func (p *Participant) closeIdleShards(stored []mvcc.ClosedSpan) {
 	var placed uint64
 	for isComplete, saved := false, p.closed.highest(); p.ctx.Err() == nil; tasks.Sleep(p.ctx, consensus.UntilPulse(pause)) {
 		// 1. Once in an interval all are renewed. In between only those that have failed, or are new on this node.
-		view, _ := atomicptr.Load(&p.node).View()
+		view, _ := p.node.Load().View()
 		isDue := time.Since(renewed) > interval-pause/2
 		if !p.closesOutsideLog() || (!isDue && isComplete && view.Placed == placed) {
 			continue
@@ -141,7 +140,7 @@ func (p *Participant) closeIdleShards(stored []mvcc.ClosedSpan) {
 			continue
 		}
 		stored = p.closed.keepOnly(all)
-		if err := atomicptr.Load(&p.engine).SaveClosedSpans(stored); err == nil {
+		if err := p.engine.Load().SaveClosedSpans(stored); err == nil {
 			sometimes("closed timestamps are stored")
 			saved = highest
 		} else if p.ctx.Err() == nil {
@@ -152,7 +151,7 @@ func (p *Participant) closeIdleShards(stored []mvcc.ClosedSpan) {
 
 // fetchClosed asks the leaseholders of some replicas to close a timestamp, and returns how many replicas have got one.
 func (p *Participant) fetchClosed(shards []meta.ShardID) (fetched int) {
-	n := atomicptr.Load(&p.node)
+	n := p.node.Load()
 	requests := map[consensus.NodeID]protocol.CloseRequest{}
 	for _, id := range shards {
 		if leader := n.Host().Leader(consensus.GroupID(id)).Node; leader != 0 {
@@ -182,7 +181,7 @@ func (p *Participant) fetchClosed(shards []meta.ShardID) (fetched int) {
 // keeps its earlier one, since it may never catch up.
 func (p *Participant) acceptClosed(reply *protocol.CloseReply) (accepted int) {
 	for _, b := range reply.Barriers {
-		r, err := atomicptr.Load(&p.node).Replica(b.Shard)
+		r, err := p.node.Load().Replica(b.Shard)
 		if err != nil {
 			continue
 		}
@@ -198,7 +197,7 @@ func (p *Participant) acceptClosed(reply *protocol.CloseReply) (accepted int) {
 // serveClosed implements protocol.ServiceClosed.
 func (p *Participant) serveClosed(_ context.Context, _ consensus.NodeID, request []byte) ([]byte, error) {
 	closed, err := protocol.ParseCloseReply(request)
-	if err == nil && atomicptr.Load(&p.node) != nil {
+	if err == nil && p.node.Load() != nil {
 		p.acceptClosed(&closed)
 	}
 	return nil, err

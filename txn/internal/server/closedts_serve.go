@@ -6,7 +6,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 )
 
@@ -30,7 +29,7 @@ func (p *Participant) serveClose(ctx context.Context, _ consensus.NodeID, reques
 	if err != nil {
 		return nil, err
 	}
-	if atomicptr.Load(&p.node) == nil {
+	if p.node.Load() == nil {
 		return nil, protocol.ErrClosed
 	}
 	now, err := p.monitor.CheckedTime(ctx)
@@ -88,7 +87,7 @@ func (s *Leaseholder) publishClosed() error {
 
 // startLease begins a lease in the background if this node leads the shard and has none.
 func (p *Participant) startLease(id meta.ShardID) {
-	r, err := atomicptr.Load(&p.node).Replica(id)
+	r, err := p.node.Load().Replica(id)
 	if err != nil {
 		return
 	}

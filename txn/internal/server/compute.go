@@ -11,7 +11,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -33,7 +32,7 @@ func (p *Participant) runProgram(ctx context.Context, s *Leaseholder, span meta.
 	}
 	program := p.o.Programs[string(c.Program)]
 	if program == nil {
-		return nil, fmt.Errorf("txn: node %d has no program %q", atomicptr.Load(&p.node).ID(), c.Program)
+		return nil, fmt.Errorf("txn: node %d has no program %q", p.node.Load().ID(), c.Program)
 	}
 	if err := s.PrepareSnapshotRead(ctx, &c.ReadView); err != nil {
 		return protocol.EncodeRefusal(nil, err)

@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/clock"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
@@ -99,7 +98,7 @@ func (s *Leaseholder) mayWaitElsewhere(ctx context.Context, ahead []id.Key) bool
 // askWaitsElsewhere asks a coordinator whether any of its transactions may wait for keys outside of
 // span. Without an answer it assumes so.
 func (p *Participant) askWaitsElsewhere(ctx context.Context, node consensus.NodeID, span meta.Span, list []id.Key) bool {
-	n := atomicptr.Load(&p.node)
+	n := p.node.Load()
 	if node == n.ID() {
 		return p.registry.waitsOutside(span, list)
 	}
@@ -221,7 +220,7 @@ func (p *Participant) AskWaitsFor(ctx context.Context, txn id.Key, cycle []id.Ke
 
 // sendEdges sends a request to the coordinator of its transaction.
 func (p *Participant) sendEdges(ctx context.Context, q protocol.EdgesRequest) ([]id.Key, error) {
-	b, err := atomicptr.Load(&p.node).CallNode(ctx, consensus.NodeID(q.Txn.Node), protocol.ServiceWaits, q.Encode())
+	b, err := p.node.Load().CallNode(ctx, consensus.NodeID(q.Txn.Node), protocol.ServiceWaits, q.Encode())
 	if err != nil {
 		return nil, err
 	}
@@ -239,7 +238,7 @@ func (p *Participant) serveWaits(ctx context.Context, _ consensus.NodeID, req []
 	lists := make([]protocol.EdgesReply, len(keys))
 	p.parallel.ForEach(len(keys), func(i int) {
 		// A missing edge can only hide a cycle until the next probe. It never makes a victim.
-		if b, err := atomicptr.Load(&p.node).Call(ctx, protocol.ServiceEdges, keys[i], req); err == nil {
+		if b, err := p.node.Load().Call(ctx, protocol.ServiceEdges, keys[i], req); err == nil {
 			lists[i], _ = protocol.ParseEdgesReply(b)
 		}
 	})

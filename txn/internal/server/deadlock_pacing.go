@@ -1,9 +1,8 @@
 package server
 
 import (
+	"sync/atomic"
 	"time"
-
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // A probe asks about every transaction ahead of its request, so the probes of a queue cost the square of its length. Without a bound they
@@ -23,22 +22,22 @@ const (
 
 // A probeDebt grows with the questions since a node has last found a deadlock, and shrinks with time.
 type probeDebt struct {
-	paidAt atomicptr.Pointer[time.Time] // nil without a debt; concurrent changes may be lost
+	paidAt atomic.Pointer[time.Time] // nil without a debt; concurrent changes may be lost
 }
 
 func (d *probeDebt) left() time.Duration {
-	if at := atomicptr.Load(&d.paidAt); at != nil {
+	if at := d.paidAt.Load(); at != nil {
 		return max(time.Until(*at), 0)
 	}
 	return 0
 }
 
 func (d *probeDebt) addQuestion() {
-	atomicptr.Store(&d.paidAt, new(time.Now().Add(min(d.left()+questionDebt, freeProbeDebt+maxProbePatience))))
+	d.paidAt.Store(new(time.Now().Add(min(d.left()+questionDebt, freeProbeDebt+maxProbePatience))))
 }
 
 // forgive follows a deadlock. Where these are frequent, each delay of a probe stops several transactions.
-func (d *probeDebt) forgive() { atomicptr.Store(&d.paidAt, nil) }
+func (d *probeDebt) forgive() { d.paidAt.Store(nil) }
 
 // A queueProgress follows one waiting request.
 type queueProgress struct {

@@ -12,7 +12,6 @@ import (
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -35,7 +34,7 @@ func (e nodeEpoch) isDead(s *meta.State) bool {
 
 // deadNodesIn returns the dead nodes that have intents or open provisional versions in a span.
 func (p *Participant) deadNodesIn(store *mvcc.Store, span meta.Span) map[nodeEpoch]bool {
-	s, _ := atomicptr.Load(&p.node).View()
+	s, _ := p.node.Load().View()
 	isDead := map[nodeEpoch]bool{}
 	store.OpenTransactions(span.Start, span.End, func(txn id.Txn, _ hlc.Timestamp) bool {
 		epoch := nodeEpoch{txn.Node, txn.Epoch}
@@ -83,7 +82,7 @@ func (s *Leaseholder) resolveDeadNodes(nodes map[nodeEpoch]bool) error {
 	byAnchor := map[meta.ShardID][]*mvcc.Intent{}
 	s.store.IntentsIn(s.span.Start, s.span.End, func(i *mvcc.Intent) bool {
 		if nodes[nodeEpoch{i.Txn.Node, i.Txn.Epoch}] {
-			at, _ := atomicptr.Load(&s.p.node).Locate(i.Txn.Anchor)
+			at, _ := s.p.node.Load().Locate(i.Txn.Anchor)
 			byAnchor[at.Shard] = append(byAnchor[at.Shard], i)
 		}
 		return true
@@ -115,7 +114,7 @@ func (s *Leaseholder) resolveByAnchor(list []*mvcc.Intent) error {
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, outcomesTimeout)
 	defer cancel()
-	b, err := atomicptr.Load(&s.p.node).CallSpan(ctx, protocol.ServiceOutcomes, protocol.CoverKeys(anchors), protocol.AppendTxns(nil, txns))
+	b, err := s.p.node.Load().CallSpan(ctx, protocol.ServiceOutcomes, protocol.CoverKeys(anchors), protocol.AppendTxns(nil, txns))
 	if err != nil {
 		return err
 	}

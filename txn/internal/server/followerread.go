@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -48,7 +47,7 @@ const (
 // the leaseholder, which can push them. A barrier, if there is one, stands in for the closed timestamp.
 // So does a timestamp that was closed outside the log: see closedts.go.
 func (p *Participant) ReadLocal(v *protocol.ReadView, barrier *protocol.ReadBarrier, span meta.Span, fn func(*cluster.Replica, *mvcc.Store) error) (LocalRead, error) {
-	n, ts := atomicptr.Load(&p.node), v.At
+	n, ts := p.node.Load(), v.At
 	at, ok := n.Locate(span.Start)
 	if !ok || (barrier == nil && !shortcut.FollowerRead.On()) {
 		return NotLocal, nil
@@ -166,7 +165,7 @@ func (p *Participant) serveComputeOnNode(ctx context.Context, _ consensus.NodeID
 	if err != nil {
 		return nil, err
 	}
-	if atomicptr.Load(&p.node) == nil {
+	if p.node.Load() == nil {
 		return nil, protocol.ErrClosed
 	}
 	return protocol.NodeResults(p.ComputeLocally(ctx, &q)).Encode(), nil

@@ -7,7 +7,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 )
 
@@ -74,7 +73,7 @@ func (p *Participant) DeferForget(m commit.Request) bool {
 	if !ok {
 		return false
 	}
-	n := atomicptr.Load(&p.node)
+	n := p.node.Load()
 	if n.Format() < meta.FormatForgetBatch {
 		return false
 	}
@@ -84,7 +83,7 @@ func (p *Participant) DeferForget(m commit.Request) bool {
 
 // AppendForgets appends the queued Forgets for the shard of a key to an encoded request of the commit protocol.
 func (p *Participant) AppendForgets(request []byte, key string) []byte {
-	route, _ := atomicptr.Load(&p.node).Locate(key)
+	route, _ := p.node.Load().Locate(key)
 	if list := p.forgets.take(route.Shard); len(list) > 0 {
 		return protocol.AppendTxns(request, list)
 	}
@@ -97,7 +96,7 @@ const maxForgetDelay = 30 * time.Second
 // forgetDelay returns how much longer a Forget waits for a request in a large cluster, where a node seldom returns to a shard. The record
 // of a commit delays no transaction.
 func (p *Participant) forgetDelay() time.Duration {
-	if !p.monitor.IsClusterLarge() || atomicptr.Load(&p.node).Format() < meta.FormatLargeClusters {
+	if !p.monitor.IsClusterLarge() || p.node.Load().Format() < meta.FormatLargeClusters {
 		return 0
 	}
 	return min(maxForgetDelay, p.o.Retention/8)

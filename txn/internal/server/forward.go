@@ -11,7 +11,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/clock"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
@@ -134,7 +133,7 @@ func (w *WorkControl) endCommit(state uint32) {
 
 // A forwardingState is a node's state of forwarding, in both directions.
 type forwardingState struct {
-	handler atomicptr.Pointer[ForwardHandler]
+	handler atomic.Pointer[ForwardHandler]
 
 	mu         sync.Mutex
 	open       protocol.OpenTickets      // guarded by mu; this node's tickets whose work or receipt it still wants
@@ -149,7 +148,7 @@ type ForwardHandler struct {
 }
 
 // OnForward replaces the node's ForwardHandler.
-func (p *Participant) OnForward(h *ForwardHandler) { atomicptr.Store(&p.forwarding.handler, h) }
+func (p *Participant) OnForward(h *ForwardHandler) { p.forwarding.handler.Store(h) }
 
 func (f *forwardingState) init() {
 	f.open, f.running = protocol.OpenTickets{}, map[id.Key]*ForwardedWork{}
@@ -196,7 +195,7 @@ func (f *forwardingState) workOf(ticket id.Key) *ForwardedWork {
 func (p *Participant) serveForward(ctx context.Context, _ *Leaseholder, q *cluster.Request) ([]byte, error) {
 	f, ok := protocol.ParseForward(q.Body)
 	work := &ForwardedWork{ticket: f.Ticket, writes: f.Writes}
-	h := atomicptr.Load(&p.forwarding.handler)
+	h := p.forwarding.handler.Load()
 	if !ok || h == nil || q.From == q.Replica.Node().ID() || p.monitor.ObserveAnnounced(ctx, work.ticket.Start) != nil {
 		return protocol.ForwardReply{Outcome: protocol.ForwardDeclined}.Encode(), nil // the work has not begun
 	}

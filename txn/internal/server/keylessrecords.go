@@ -8,7 +8,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -59,7 +58,7 @@ func (s *Leaseholder) deleteResolvedKeylessRecords() {
 func (p *Participant) unresolvedInAnyShard(ctx context.Context, list []id.Txn) ([]bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, MaxRequestTimeout)
 	defer cancel()
-	n := atomicptr.Load(&p.node)
+	n := p.node.Load()
 	latest, err := n.Latest(ctx)
 	if err == nil {
 		_, err = n.Await(ctx, func(s *meta.State) bool { return s.Index >= latest.Changed })

@@ -7,7 +7,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/account"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 )
 
 // A shardHandler serves a request at the leaseholder of its shard.
@@ -31,7 +30,7 @@ func (s *Leaseholder) CountReplication(meter *cluster.Meter, before cluster.Cost
 	if meter == nil {
 		return
 	}
-	view, _ := atomicptr.Load(&s.p.node).View()
+	view, _ := s.p.node.Load().View()
 	if sh, ok := view.Shard(s.r.Shard()); !ok || len(sh.Members) > 1 {
 		meter.Add(before, cluster.Cost{RoundTrips: 1})
 	}
@@ -40,7 +39,7 @@ func (s *Leaseholder) CountReplication(meter *cluster.Meter, before cluster.Cost
 // throttled returns a handler for writes that waits while the node's compactions are behind. It holds no latch meanwhile.
 func throttled(h shardHandler) shardHandler {
 	return func(ctx context.Context, s *Leaseholder, q *cluster.Request) ([]byte, error) {
-		if e := atomicptr.Load(&s.p.engine); e.Throttled() {
+		if e := s.p.engine.Load(); e.Throttled() {
 			wait := account.Begin(ctx)
 			err := e.AwaitWrite(ctx, len(q.Body))
 			wait.End(account.Admission)

@@ -13,7 +13,6 @@ import (
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 	"github.com/phantomdb/phantomdb/txn/latch"
@@ -292,8 +291,8 @@ func (p *Participant) ResolveProvisionalIn(ctx context.Context, span meta.Span, 
 	for todo := []meta.Span{span}; len(todo) > 0; {
 		var next []meta.Span
 		for _, sp := range todo {
-			for _, at := range atomicptr.Load(&p.node).Parts(sp) {
-				b, err := atomicptr.Load(&p.node).CallSpan(ctx, protocol.ServiceResolveProvisional, at.Span, body)
+			for _, at := range p.node.Load().Parts(sp) {
+				b, err := p.node.Load().CallSpan(ctx, protocol.ServiceResolveProvisional, at.Span, body)
 				switch {
 				case errors.Is(err, cluster.ErrSplit) && ctx.Err() == nil:
 					next = append(next, at.Span)

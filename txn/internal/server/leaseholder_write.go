@@ -13,7 +13,6 @@ import (
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/latch"
@@ -472,6 +471,6 @@ func (p *Participant) serveWrite(ctx context.Context, s *Leaseholder, q *cluster
 	}
 	ts, err := s.Commit(ctx, &w)
 	// After the end of the lease, the next leaseholder may have taken the locks over.
-	unlocked := atomicptr.Load(&p.node).Format() >= meta.FormatPiggyback && s.CheckActive() == nil
+	unlocked := p.node.Load().Format() >= meta.FormatPiggyback && s.CheckActive() == nil
 	return protocol.EncodeRefusal(protocol.CommittedReply{TS: ts, Unlocked: unlocked}.Encode(), err)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/latch"
 )
 
@@ -12,11 +11,11 @@ import (
 type LeaseholderFunc func(ctx context.Context, request []byte, newest func() ([]byte, error)) ([]byte, error)
 
 // OnLeaseholderCall replaces the node's LeaseholderFunc.
-func (p *Participant) OnLeaseholderCall(fn LeaseholderFunc) { atomicptr.Store(&p.leaseholderFunc, &fn) }
+func (p *Participant) OnLeaseholderCall(fn LeaseholderFunc) { p.leaseholderFunc.Store(&fn) }
 
 // serveLeaseholderCall runs the node's LeaseholderFunc.
 func (p *Participant) serveLeaseholderCall(ctx context.Context, s *Leaseholder, q *cluster.Request) ([]byte, error) {
-	fn := atomicptr.Load(&p.leaseholderFunc)
+	fn := p.leaseholderFunc.Load()
 	if fn == nil { // a node holds leases before its clients exist
 		return nil, nil
 	}

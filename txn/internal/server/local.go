@@ -5,7 +5,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/latch"
@@ -52,7 +51,7 @@ func (s *Leaseholder) AdmitsLocal(from consensus.NodeID, first, last string) boo
 
 // LeaseholderOf returns this node's leaseholder of the shard with a key, if its lease has begun and not ended.
 func (p *Participant) LeaseholderOf(key string) *Leaseholder {
-	route, _ := atomicptr.Load(&p.node).Locate(key)
+	route, _ := p.node.Load().Locate(key)
 	return p.activeLeaseholder(route.Shard)
 }
 

@@ -4,7 +4,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
@@ -21,12 +20,12 @@ import (
 
 // CanFence reports whether all nodes know the fence.
 func (p *Participant) CanFence() bool {
-	return atomicptr.Load(&p.node).Format() >= protocol.FormatLockFence
+	return p.node.Load().Format() >= protocol.FormatLockFence
 }
 
 // HasAllModes reports whether all nodes know the lock modes after lock.Add, and the options of requests that came with them.
 func (p *Participant) HasAllModes() bool {
-	return atomicptr.Load(&p.node).Format() >= meta.FormatLockModes
+	return p.node.Load().Format() >= meta.FormatLockModes
 }
 
 // markLock names the lock that a request has just acquired name, so that it outlives the lease. It returns the

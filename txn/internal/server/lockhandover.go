@@ -1,13 +1,13 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"sort"
 	"strings"
 	"sync"
 	"time"
@@ -16,7 +16,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/account"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
@@ -125,7 +124,7 @@ func (t *recordedTable) retire() {
 	<-s.ctx.Done()
 	s.shutDown(errLeaseEnded)
 	t.locks = s.locks.Bequeath()
-	sort.Slice(t.locks, func(i, j int) bool { return t.locks[i].Key < t.locks[j].Key })
+	slices.SortFunc(t.locks, func(a, b lock.Lock) int { return cmp.Compare(a.Key, b.Key) })
 	close(t.closed)
 	if <-s.ready; s.neverBegan {
 		// The earlier table still has these locks. If this one asked for a lease too, each failed attempt would double the attempts.
@@ -133,7 +132,7 @@ func (t *recordedTable) retire() {
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, maxRetirement)
 	defer cancel()
-	n, strand := atomicptr.Load(&p.node), sync.OnceFunc(func() { close(t.stranded) })
+	n, strand := p.node.Load(), sync.OnceFunc(func() { close(t.stranded) })
 	for rest := t.locks; len(rest) > 0 && ctx.Err() == nil; {
 		route, _ := n.Locate(rest[0].Key)
 		some := locksIn(rest, route.Span)

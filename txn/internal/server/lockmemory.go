@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 )
 
@@ -46,5 +45,5 @@ func (p *Participant) admitLocks(txn id.Key, n int) error {
 	if own <= exemptLocks || all-own <= limit/4 {
 		return nil
 	}
-	return &protocol.Refusal{Reason: protocol.TooManyLocks, Text: fmt.Sprintf("Open transactions have %d locks at node %d, which has room for %d.", all-n, atomicptr.Load(&p.node).ID(), limit)}
+	return &protocol.Refusal{Reason: protocol.TooManyLocks, Text: fmt.Sprintf("Open transactions have %d locks at node %d, which has room for %d.", all-n, p.node.Load().ID(), limit)}
 }

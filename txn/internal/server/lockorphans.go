@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
 
@@ -76,7 +75,7 @@ func (o *orphanSearch) run(p *Participant) {
 			}
 		}
 	}
-	view, _ := atomicptr.Load(&p.node).View()
+	view, _ := p.node.Load().View()
 	list := slices.Collect(maps.Keys(suspects))
 	p.parallel.ForEach(len(list), func(i int) {
 		owner := list[i]

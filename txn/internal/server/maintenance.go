@@ -11,7 +11,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -55,7 +54,7 @@ func (p *Participant) maintain() {
 
 // ForEachReplica calls visit for each replica of a shard on this node.
 func (p *Participant) ForEachReplica(visit func(r *cluster.Replica, store *mvcc.Store)) {
-	n := atomicptr.Load(&p.node)
+	n := p.node.Load()
 	for _, g := range n.Host().Groups() {
 		r, err := n.Replica(meta.ShardID(g))
 		if err != nil || p.ctx.Err() != nil {

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
@@ -35,7 +34,7 @@ type scheduledReplica struct {
 // forEachDue calls visit for the replicas that have applied something lately, or for which visit has last reported more work. Now and then
 // it visits all.
 func (s *replicaSchedule) forEachDue(p *Participant, visit func(*cluster.Replica, *mvcc.Store) (hasWork bool)) {
-	if view, _ := atomicptr.Load(&p.node).View(); view.Placed != s.placed {
+	if view, _ := p.node.Load().View(); view.Placed != s.placed {
 		s.placed = view.Placed
 		s.relists = lingerRounds
 	}

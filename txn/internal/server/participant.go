@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -17,7 +18,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/shard"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/clock"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
@@ -51,7 +51,7 @@ func (o *Config) storeOptions(fs vfs.FS, dir string) mvcc.Options {
 type Participant struct {
 	o          Config
 	clock      *hlc.Clock
-	node       atomicptr.Pointer[cluster.Node]
+	node       atomic.Pointer[cluster.Node]
 	registry   Registry
 	monitor    clock.Monitor
 	calls      callHandlers
@@ -60,11 +60,11 @@ type Participant struct {
 	closed     closedSpans
 	used       usedLeaseholders
 
-	leaseholderFunc atomicptr.Pointer[LeaseholderFunc]
+	leaseholderFunc atomic.Pointer[LeaseholderFunc]
 
 	attachments receivedAttachments
 
-	engine     atomicptr.Pointer[mvcc.Engine] // nil until the node opens it
+	engine     atomic.Pointer[mvcc.Engine] // nil until the node opens it
 	recoveries recoveryTable
 	forgets    forgetQueue
 	probeDebt  probeDebt
@@ -102,7 +102,7 @@ func (p *Participant) Join(o *cluster.Options) {
 		if err != nil {
 			return nil, err
 		}
-		atomicptr.Store(&p.engine, e)
+		p.engine.Store(e)
 		return e, nil
 	}
 	if o.Services == nil {
@@ -176,7 +176,7 @@ func (p *Participant) Join(o *cluster.Options) {
 // Serve starts the background work on the running node.
 func (p *Participant) Serve(n *cluster.Node) {
 	stored := p.loadClosedSpans()
-	atomicptr.Store(&p.node, n)
+	p.node.Store(n)
 	p.background.Go(func() { p.closeIdleShards(stored) })
 	p.background.Go(p.maintain)
 	p.background.Go(p.supervise)
@@ -201,10 +201,10 @@ func (p *Participant) Monitor() *clock.Monitor { return &p.monitor }
 func (p *Participant) Config() *Config { return &p.o }
 
 // Node returns the node, or nil before Serve.
-func (p *Participant) Node() *cluster.Node { return atomicptr.Load(&p.node) }
+func (p *Participant) Node() *cluster.Node { return p.node.Load() }
 
 // Engine returns the storage engine, or nil until the node has opened it.
-func (p *Participant) Engine() *mvcc.Engine { return atomicptr.Load(&p.engine) }
+func (p *Participant) Engine() *mvcc.Engine { return p.engine.Load() }
 
 // Registry returns where the node's clients record their transactions for status requests.
 func (p *Participant) Registry() *Registry { return &p.registry }

@@ -7,7 +7,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/latch"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -26,7 +25,7 @@ func (p *Participant) RunAtBarrier(ctx context.Context, program Program, arg []b
 	if f != ReadLocally || err != nil || rows.hasExceeded() {
 		return nil
 	}
-	atomicptr.Load(&p.node).CountRequest()
+	p.node.Load().CountRequest()
 	return rows.read.AppendTo(answer)
 }
 

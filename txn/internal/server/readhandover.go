@@ -7,7 +7,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 	"github.com/phantomdb/phantomdb/txn/tscache"
@@ -70,7 +69,7 @@ func (s *Leaseholder) askLastRead(st *mvcc.State, old *Leaseholder) (answer func
 
 // callLastRead returns a node's answer to a request of protocol.ServiceLastRead. It is 0 after an error, as from an older version.
 func (p *Participant) callLastRead(ctx context.Context, node consensus.NodeID, req []byte) hlc.Timestamp {
-	b, err := atomicptr.Load(&p.node).CallNode(ctx, node, protocol.ServiceLastRead, req)
+	b, err := p.node.Load().CallNode(ctx, node, protocol.ServiceLastRead, req)
 	if err != nil {
 		return 0
 	}

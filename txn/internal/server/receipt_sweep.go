@@ -9,7 +9,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -85,7 +84,7 @@ func (w *receiptSweep) run(p *Participant) {
 }
 
 func (s *Leaseholder) listReceipts() (list []listedReceipt) {
-	view, _ := atomicptr.Load(&s.p.node).View()
+	view, _ := s.p.node.Load().View()
 	threshold := s.store.State().Threshold
 	s.store.Records(func(rec *mvcc.Record) bool {
 		if rec.Status != mvcc.Forwarded {
@@ -148,7 +147,7 @@ func (p *Participant) askOpenTickets(nodes []uint64) map[uint64]map[id.Key]bool 
 	defer cancel()
 	answers, errs := make([][]byte, len(nodes)), make([]error, len(nodes))
 	p.parallel.ForEach(len(nodes), func(i int) {
-		answers[i], errs[i] = atomicptr.Load(&p.node).CallNode(ctx, consensus.NodeID(nodes[i]), protocol.ServiceOpenTickets, nil)
+		answers[i], errs[i] = p.node.Load().CallNode(ctx, consensus.NodeID(nodes[i]), protocol.ServiceOpenTickets, nil)
 	})
 	byNode := map[uint64]map[id.Key]bool{}
 	for i, node := range nodes {

@@ -13,7 +13,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 )
@@ -140,7 +139,7 @@ func (r *recovery) run(p *Participant, m *commit.Recovery) {
 // error together with a reply means that some of the keys are missing in the reply.
 func (p *Participant) SendToShards(ctx context.Context, m commit.Request, within time.Duration) (commit.Reply, error) {
 	_, keys, anchored := protocol.RequestKeys(m)
-	n := atomicptr.Load(&p.node)
+	n := p.node.Load()
 	ask := func(m commit.Request) (commit.Reply, error) {
 		span := protocol.RequestSpan(m)
 		ctx, cancel := context.WithTimeout(ctx, within)
@@ -162,7 +161,7 @@ func (p *Participant) SendToShards(ctx context.Context, m commit.Request, within
 
 // splitKeys groups keys by shard. A group has at most as many keys as one command resolves.
 func (p *Participant) splitKeys(keys []string) (parts [][]string) {
-	n, indexOf := atomicptr.Load(&p.node), map[meta.ShardID]int{}
+	n, indexOf := p.node.Load(), map[meta.ShardID]int{}
 	for _, key := range keys {
 		route, _ := n.Locate(key)
 		i, ok := indexOf[route.Shard]
@@ -226,7 +225,7 @@ func (p *Participant) awaitOutcome(ctx context.Context, known <-chan struct{}, k
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-check.C:
-			if err := atomicptr.Load(&p.node).Available(key); err != nil {
+			if err := p.node.Load().Available(key); err != nil {
 				return err
 			}
 		}

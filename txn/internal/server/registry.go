@@ -11,7 +11,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
@@ -268,7 +267,7 @@ func (p *Participant) serveStatus(_ context.Context, _ consensus.NodeID, req []b
 // askStatus asks a transaction's coordinator for its status. above is the timestamp of a read that
 // pushes the transaction, or 0: see Registry.push.
 func (p *Participant) askStatus(ctx context.Context, txn id.Key, above hlc.Timestamp) (protocol.TxnStatus, error) {
-	request := protocol.StatusRequest{Txn: txn, Above: above, CanPush: atomicptr.Load(&p.node).Format() >= meta.FormatPush}.Encode()
+	request := protocol.StatusRequest{Txn: txn, Above: above, CanPush: p.node.Load().Format() >= meta.FormatPush}.Encode()
 	b, err := p.monitor.CallTimed(ctx, txn.Node, protocol.ServiceStatus, request)
 	if err != nil {
 		return protocol.TxnStatus{}, err
@@ -284,7 +283,7 @@ const holderPatience = 2 * time.Second
 func (p *Participant) askHolder(ctx context.Context, txn id.Key) (protocol.TxnStatus, error) {
 	for began := time.Now(); ; {
 		st, err := p.askStatus(ctx, txn, 0)
-		_, late, _ := atomicptr.Load(&p.node).Silence(consensus.NodeID(txn.Node))
+		_, late, _ := p.node.Load().Silence(consensus.NodeID(txn.Node))
 		slow := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, consensus.ErrUnknown)
 		if !slow || late || ctx.Err() != nil || time.Since(began) > holderPatience {
 			return st, err

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/consensus"
-	"github.com/phantomdb/phantomdb/txn/internal/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 )
 
@@ -78,7 +77,7 @@ func (p *Participant) shutDownStaleLeaseholders(list []*Leaseholder) {
 			continue // its successor has shut it down
 		}
 		l, ok := s.r.Holds()
-		_, err := atomicptr.Load(&p.node).Replica(id)
+		_, err := p.node.Load().Replica(id)
 		deposed := err != nil || !ok && (!s.r.Leads() || isStalled(s.r)) || l.Term != 0 && l.Term != s.term
 		if deposed || s.r.Header().Generation != s.generation || rarely("end a lease") {
 			s.shutDown(errLeaseEnded)

@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // An event is a line of go test -json, as cmd/test2json documents it.
@@ -108,5 +106,5 @@ func (s *sourceSplitter) finish() []*stream {
 	for _, one := range s.sources {
 		s.closeLine(one, true)
 	}
-	return sorting.Collect(slices.Values(s.spool.streams), func(a, b *stream) int { return a.order - b.order })
+	return slices.SortedStableFunc(slices.Values(s.spool.streams), func(a, b *stream) int { return a.order - b.order })
 }

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // isEvent reports whether a line is an event of go test -json.
@@ -161,7 +159,7 @@ func (p *prefixFinder) found() framing {
 		f.form = regexp.MustCompile(`^\s*` + form + `\s*`)
 	}
 	// "> >" before ">".
-	sorting.Stable(list, func(a, b *logPrefix) int { return len(b.source) - len(a.source) })
+	slices.SortStableFunc(list, func(a, b *logPrefix) int { return len(b.source) - len(a.source) })
 	if p.indent == math.MaxInt {
 		return framing{prefixes: list}
 	}

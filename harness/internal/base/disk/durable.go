@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -66,6 +66,6 @@ func FlushTime(dir string) (took time.Duration, err error) {
 		}
 		times[i] = clock.Now()
 	}
-	sorting.Ordered(times)
+	slices.Sort(times)
 	return times[len(times)/2], nil
 }

@@ -7,11 +7,10 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 const (
@@ -89,7 +88,7 @@ func (k Counts) List() []Kind {
 	for _, kind := range k {
 		kinds = append(kinds, *kind)
 	}
-	sorting.Func(kinds, func(a, b Kind) int { return cmp.Or(cmp.Compare(b.Count, a.Count), strings.Compare(a.Name, b.Name)) })
+	slices.SortFunc(kinds, func(a, b Kind) int { return cmp.Or(cmp.Compare(b.Count, a.Count), strings.Compare(a.Name, b.Name)) })
 	return kinds
 }
 

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // listedVariable matches the variables whose values are for others: local directories, and what selects and sizes a measurement.
@@ -97,7 +95,7 @@ func secretsOf(given []string) (all []secret) {
 			addWords(value, "$"+name, minVariableBytes)
 		}
 	}
-	sorting.Stable(all, func(a, b secret) int { return len(b.value) - len(a.value) })
+	slices.SortStableFunc(all, func(a, b secret) int { return len(b.value) - len(a.value) })
 	return all
 }
 

@@ -6,12 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // An answer has the fields of all supported services.
@@ -94,7 +93,7 @@ func labelledName(name string, labels map[string]string) string {
 		return name
 	}
 	var pairs []string
-	for _, label := range sorting.Keys(labels) {
+	for _, label := range slices.Sorted(maps.Keys(labels)) {
 		pairs = append(pairs, fmt.Sprintf("%s=%q", label, labels[label]))
 	}
 	return name + "{" + strings.Join(pairs, ",") + "}"
@@ -109,7 +108,7 @@ func (a *answer) statistics() (all []Series, err error) {
 				return nil, fmt.Errorf("ExtendedStatistics: %w", err)
 			}
 		}
-		for _, name := range sorting.Keys(point) {
+		for _, name := range slices.Sorted(maps.Keys(point)) {
 			if name == "Timestamp" || name == "Unit" || !isNumber(strings.Trim(string(point[name]), `"`)) {
 				continue
 			}

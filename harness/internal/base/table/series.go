@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // A Point is a value at a time.
@@ -44,7 +43,7 @@ func ReadSeries(file []byte) (all []Series, err error) {
 		return nil, errors.New("no values: expected a time and a number on each line, or the JSON of Prometheus or CloudWatch")
 	}
 	for _, s := range all {
-		sorting.Stable(s.Points, func(a, b Point) int { return a.At.Compare(b.At) })
+		slices.SortStableFunc(s.Points, func(a, b Point) int { return a.At.Compare(b.At) })
 	}
 	return all, nil
 }

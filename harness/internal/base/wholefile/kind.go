@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // A Kind is a kind of output. An output replaces only a file of its own kind: a flag with a forgotten value takes the next
@@ -130,7 +129,7 @@ func CheckOutputs(inputs []string, outputs ...Output) error {
 // CheckDirectory is CheckOutputs for the files, by name, that a command writes to the directory of a flag.
 func CheckDirectory(flag, dir string, files map[string]Kind) error {
 	var outputs []Output
-	for _, name := range sorting.Keys(files) {
+	for _, name := range slices.Sorted(maps.Keys(files)) {
 		outputs = append(outputs, Output{flag, filepath.Join(dir, name), files[name]})
 	}
 	return CheckOutputs(nil, outputs...)

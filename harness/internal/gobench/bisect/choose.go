@@ -3,12 +3,12 @@ package bisect
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/bisect/search"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/threshold"
@@ -45,8 +45,8 @@ func (b *bisection) chooseQuantities() error {
 			r.Uncompared = append(r.Uncompared, fmt.Sprintf("%s %s: too few pairs so far", benchio.ShortPackage(s.Package), s.Benchmark))
 		}
 	}
-	sorting.Stable(b.waiting, func(i, j int) int { return cmp.Compare(slowdown[j], slowdown[i]) })
-	sorting.Stable(r.Quantities, func(x, y *bisectedQuantity) int {
+	slices.SortStableFunc(b.waiting, func(i, j int) int { return cmp.Compare(slowdown[j], slowdown[i]) })
+	slices.SortStableFunc(r.Quantities, func(x, y *bisectedQuantity) int {
 		return cmp.Or(x.searchGroup()-y.searchGroup(), cmp.Compare(y.certainty, x.certainty))
 	})
 	if len(all) == 0 {
@@ -127,7 +127,7 @@ func unknownUnitError(unit string, all []threshold.Quantity) error {
 	for _, q := range all {
 		units[q.Unit] = true
 	}
-	return fmt.Errorf("--unit %s: expected a unit that both ends report, and whose better direction is known: they have %s", unit, strings.Join(sorting.Keys(units), ", "))
+	return fmt.Errorf("--unit %s: expected a unit that both ends report, and whose better direction is known: they have %s", unit, strings.Join(slices.Sorted(maps.Keys(units)), ", "))
 }
 
 // rowsOf returns the gate's rows for a benchmark, or the row of --unit.

@@ -2,12 +2,12 @@ package blame
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/google/pprof/profile"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/instructions"
 )
 
@@ -127,7 +127,7 @@ func (diff difference) compare(versions [2]*Version, costs [2]lineCosts, selects
 			list = append(list, gate.Culprit{Function: name, File: f.head.file, Line: diff.lineOf(f), Changed: diff.has(f.head), Base: f.total[0], Head: f.total[1]})
 		}
 	}
-	sorting.Func(list, func(a, b gate.Culprit) int {
+	slices.SortFunc(list, func(a, b gate.Culprit) int {
 		return cmp.Or(cmp.Compare(b.Head-b.Base, a.Head-a.Base), cmp.Compare(a.Function, b.Function))
 	})
 	return list
@@ -142,7 +142,7 @@ func (diff difference) lineOf(f *functionCost) int {
 		}
 	}
 	if len(lines) == 0 {
-		lines = sorting.Keys(f.ofHead)
+		lines = slices.Sorted(maps.Keys(f.ofHead))
 	}
 	// Of two lines with one text, the one that runs counts.
 	rise := func(line int) float64 { return min(f.rise[f.head.text(line)], f.ofHead[line]) }

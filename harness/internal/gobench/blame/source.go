@@ -2,6 +2,7 @@ package blame
 
 import (
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -9,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/change"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/instructions"
 )
@@ -124,7 +124,7 @@ func differenceOf(versions [2]*Version) difference {
 		v.index(versions[1-side])
 	}
 	for side, v := range versions {
-		for _, name := range sorting.Keys(v.files) {
+		for _, name := range slices.Sorted(maps.Keys(v.files)) {
 			f, other := v.files[name], versions[1-side].files[name]
 			if other != nil && f.checksum == other.checksum {
 				f.path = versions[1].files[name].path // the base is built with the head's tests, whatever its directory holds

@@ -9,8 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // A Tree has the sources of one side's test binaries. Names are relative to Dir, with slashes.
@@ -82,7 +80,7 @@ func Analyze(base, head Tree, changed []string) *Change {
 		trees:  [2]Tree{base, head}, origins: map[symbol]map[string]bool{}, byPath: map[string]string{},
 		isNew: map[symbol]bool{}, isUsed: map[symbol]bool{},
 	}
-	for _, name := range sorting.Keys(head.Checksums) {
+	for _, name := range slices.Sorted(maps.Keys(head.Checksums)) {
 		if f := parseIn(head, name); f != nil {
 			a.files[name] = f
 			if !strings.HasSuffix(f.Package, "_test") {
@@ -125,7 +123,7 @@ func (a *analysis) compareDeclarations() {
 	names := maps.Clone(a.trees[0].Checksums)
 	maps.Copy(names, a.trees[1].Checksums)
 	all := map[symbol]*[2]version{}
-	for _, name := range sorting.Keys(names) {
+	for _, name := range slices.Sorted(maps.Keys(names)) {
 		sums := [2]string{a.trees[0].Checksums[name], a.trees[1].Checksums[name]}
 		if sums[0] == sums[1] {
 			continue
@@ -154,7 +152,7 @@ func (a *analysis) compareDeclarations() {
 		}
 	}
 	for s, v := range all {
-		if slices.Equal(sorting.Copy(v[0].texts), sorting.Copy(v[1].texts)) {
+		if slices.Equal(slices.Sorted(slices.Values(v[0].texts)), slices.Sorted(slices.Values(v[1].texts))) {
 			continue
 		}
 		a.isNew[s] = v[0].declaration == nil
@@ -208,7 +206,7 @@ func (a *analysis) importName(f *File, importPath string) string {
 
 // importsOf returns the paths of the packages that a declaration names. The same name can stand for another package.
 func (a *analysis) importsOf(f *File, d *Declaration) (text string) {
-	for _, importPath := range sorting.Keys(f.imports) {
+	for _, importPath := range slices.Sorted(maps.Keys(f.imports)) {
 		if d.uses[reference{name: a.importName(f, importPath)}] {
 			text += " " + importPath
 		}
@@ -222,7 +220,7 @@ func (a *analysis) packageEffects(f *File) string {
 		return ""
 	}
 	text := f.directives
-	for _, importPath := range sorting.Keys(f.imports) {
+	for _, importPath := range slices.Sorted(maps.Keys(f.imports)) {
 		name := a.importName(f, importPath)
 		isNamed := name != "_" && slices.ContainsFunc(f.Declarations, func(d *Declaration) bool { return d.uses[reference{name: name}] })
 		if !isNamed && (name == "_" || name == "." || strings.Contains(importPath, ".")) && importPath != "embed" && importPath != "unsafe" {
@@ -275,11 +273,11 @@ func (a *analysis) findUsers() {
 
 // listSites numbers the blocks of the touched functions. What has no counter left is opaque.
 func (a *analysis) listSites() {
-	for _, name := range sorting.Keys(a.files) {
+	for _, name := range slices.Sorted(maps.Keys(a.files)) {
 		f := a.files[name]
 		for _, d := range f.Declarations {
 			s := symbol{packageOf(name, f), d.Name}
-			site, offsets := Site{File: name, Function: f.Package + "." + d.Name, Origins: sorting.Keys(a.origins[s]), IsNew: a.isNew[s]}, d.blocks
+			site, offsets := Site{File: name, Function: f.Package + "." + d.Name, Origins: slices.Sorted(maps.Keys(a.origins[s])), IsNew: a.isNew[s]}, d.blocks
 			switch {
 			case d.kind == token.VAR && d.mayHaveEffect && !a.isUsed[s] && d.Name != "_":
 				offsets = []int{atStart} // nothing names it, so it exists for its effect
@@ -334,5 +332,5 @@ func (a *analysis) calledFrom(name string, d *Declaration) (origins []string) {
 			origins = append(origins, callee.file)
 		}
 	}
-	return slices.Compact(sorting.Copy(origins))
+	return slices.Compact(slices.Sorted(slices.Values(origins)))
 }

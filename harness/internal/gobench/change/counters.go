@@ -5,8 +5,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // maxSites is the number of counters. The hooks in package testing declare as many, under the same name for the linker.
@@ -25,7 +23,7 @@ func (c *Change) WithCounters() map[string][]byte {
 	files := map[string][]byte{}
 	for name, sites := range byFile {
 		f, done := c.files[name], 0
-		sorting.Func(sites, func(i, j int) int { return c.Sites[i].offset - c.Sites[j].offset })
+		slices.SortFunc(sites, func(i, j int) int { return c.Sites[i].offset - c.Sites[j].offset })
 		var inits []byte
 		for _, i := range sites {
 			if c.Sites[i].offset == atStart {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/threshold"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -227,7 +226,7 @@ func (c *Comparison) collectChanges() {
 			c.Changes = append(c.Changes, r)
 		}
 	}
-	sorting.Stable(c.Changes, func(a, b *Row) int {
+	slices.SortStableFunc(c.Changes, func(a, b *Row) int {
 		return cmp.Or(rank(a)-rank(b), -cmp.Compare(math.Abs(a.logRatio()), math.Abs(b.logRatio())))
 	})
 }

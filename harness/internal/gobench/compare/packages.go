@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -67,7 +66,7 @@ func findMoves(old, fresh []*results.TableRow, versions bool) (renamed map[strin
 	byEvidence := func(a, b move) int {
 		return cmp.Or(len(moves[b])-len(moves[a]), strings.Compare(a.from, b.from), strings.Compare(a.to, b.to))
 	}
-	for _, m := range sorting.Collect(maps.Keys(moves), byEvidence) {
+	for _, m := range slices.SortedStableFunc(maps.Keys(moves), byEvidence) {
 		before := len(renamed)
 		for from, to := range moves[m] {
 			plausible := len(moves[m]) > 1 || sameName(from, to) || versions && len(oldPackages)+len(newPackages) == 2

@@ -3,6 +3,7 @@ package experiment
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -10,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/change"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
@@ -133,7 +133,7 @@ func (a *accountant) accountFor(name string) gate.ChangedFile {
 // accountForVersions accounts for a file that selects versions: they are what changes.
 func (a *accountant) accountForVersions(isMeasured bool) (_ bool, why string) {
 	hasChanged := false
-	for _, name := range slices.Concat(sorting.Keys(a.diff.Opaque), a.diff.names) {
+	for _, name := range slices.Concat(slices.Sorted(maps.Keys(a.diff.Opaque)), a.diff.names) {
 		isDependency := a.diff.Opaque[name] && !slices.Contains(a.diff.names, name)
 		if isDependency || (strings.Contains("/"+name, "/vendor/") && a.diff.Edited[name]) {
 			hasChanged, isMeasured = true, isMeasured || a.measures(name)
@@ -174,7 +174,7 @@ func (a *accountant) isMissed(c *candidate) bool {
 		return true
 	}
 	isMissed := func(name string) bool { return a.mayRun(c.Pkg, name) && !a.measures(name) }
-	return slices.ContainsFunc(a.diff.names, isMissed) || slices.ContainsFunc(sorting.Keys(a.diff.Opaque), isMissed)
+	return slices.ContainsFunc(a.diff.names, isMissed) || slices.ContainsFunc(slices.Sorted(maps.Keys(a.diff.Opaque)), isMissed)
 }
 
 // hasOnlyNewBenchmarks reports whether nothing is compared, while a new benchmark executes a function of a file that the base has too.

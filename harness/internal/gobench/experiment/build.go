@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 )
@@ -74,7 +74,7 @@ func (m *Experiment) buildCandidates(ctx context.Context) error {
 		}
 	}
 	var failures []error
-	for _, pkg := range sorting.Keys(byPackage) {
+	for _, pkg := range slices.Sorted(maps.Keys(byPackage)) {
 		if head := m.Sides[1].Binaries[pkg]; head != nil {
 			if err := m.buildHead(ctx, head); err != nil {
 				return err
@@ -97,7 +97,7 @@ func (m *Experiment) buildBaseOf(ctx context.Context, pkg string, candidates []*
 	}
 	b := m.Sides[0].Binaries[pkg]
 	if b != nil {
-		edited, err = m.buildBase(ctx, pkg, slices.Compact(sorting.Copy(functions)))
+		edited, err = m.buildBase(ctx, pkg, slices.Compact(slices.Sorted(slices.Values(functions))))
 	}
 	for _, c := range candidates {
 		switch {

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/blame"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
@@ -164,5 +164,5 @@ func (m *Experiment) ChangedSources(rows []*gate.Row) []string {
 			}
 		}
 	}
-	return sorting.Keys(names)
+	return slices.Sorted(maps.Keys(names))
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/instructions"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/threshold"
@@ -131,7 +130,7 @@ func (m *Experiment) ReportedUnits(b Case) []string {
 	if pairs, _ := m.Journal.memoryPairs(b); len(pairs) > 0 {
 		maps.Copy(units, pairs[0].Head)
 	}
-	return sorting.Keys(units)
+	return slices.Sorted(maps.Keys(units))
 }
 
 // QuantityOf returns a row as the rules of --threshold see it.

@@ -14,7 +14,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/instructions"
 )
@@ -43,7 +42,7 @@ func (m *Experiment) countBase(ctx context.Context, b Case) (*instructions.Profi
 	}
 	key := sha256.New()
 	fmt.Fprintf(key, "%x %q\n", sha256.Sum256(binary), []string{base.Rev, m.Prepare, b.Pkg, b.Name, m.Machine, string(valgrind)})
-	fmt.Fprintln(key, m.Plan.RunSeed(gate.Explaining, 0), instructions.Command(""), instructions.Env, sorting.Copy(m.parameters()))
+	fmt.Fprintln(key, m.Plan.RunSeed(gate.Explaining, 0), instructions.Command(""), instructions.Env, slices.Sorted(slices.Values(m.parameters())))
 	run.keepIn = keptCount(filepath.Join(m.KeptCounts, fmt.Sprintf("%x", key.Sum(nil)[:16])))
 	if p, err := run.keepIn.read(file); err == nil {
 		m.Remark("the base's first instruction counts are from %s", m.KeptCounts)

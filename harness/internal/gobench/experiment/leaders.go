@@ -3,8 +3,6 @@ package experiment
 import (
 	"cmp"
 	"slices"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // The number of leading benchmarks, if there are as many.
@@ -43,7 +41,7 @@ func chooseLeaders(all []*candidate) {
 			weight[c] += rate / highest[a]
 		}
 	}
-	sorting.Stable(open, func(a, b *candidate) int {
+	slices.SortStableFunc(open, func(a, b *candidate) int {
 		return cmp.Or(cmp.Compare(a.Role, b.Role), cmp.Compare(weight[b], weight[a]), b.Processors-a.Processors)
 	})
 	isCovered, ofFunction := map[aspect]bool{}, map[Case]int{}

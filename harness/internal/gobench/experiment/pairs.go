@@ -10,7 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 	"github.com/phantomdb/phantomdb/harness/internal/paired"
@@ -237,7 +236,7 @@ func (m *Experiment) EvenOrder(plan gate.Plan) []int {
 		turn[i] = seen[function]
 		seen[function]++
 	}
-	sorting.Stable(order, func(i, j int) int { return cmp.Compare(turn[i], turn[j]) })
+	slices.SortStableFunc(order, func(i, j int) int { return cmp.Compare(turn[i], turn[j]) })
 	return order
 }
 

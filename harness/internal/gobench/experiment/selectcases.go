@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -15,7 +16,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/gate"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
@@ -153,7 +153,7 @@ func (m *Experiment) benchPattern() string {
 
 // addCandidates adds the benchmarks of the head's listings, unless counters show that they do not execute the change.
 func (m *Experiment) addCandidates(listings map[string]*listing) {
-	for _, pkg := range sorting.Keys(listings) {
+	for _, pkg := range slices.Sorted(maps.Keys(listings)) {
 		l := listings[pkg]
 		for _, name := range l.Skipped {
 			m.selection.Skipped = append(m.selection.Skipped, Case{pkg, name})
@@ -161,7 +161,7 @@ func (m *Experiment) addCandidates(listings map[string]*listing) {
 		if len(l.Names) == 0 {
 			m.selection.Idle = append(m.selection.Idle, pkg)
 		}
-		for _, name := range slices.Concat(l.Names, sorting.Keys(l.failedAtOnce), sorting.Keys(l.unlisted)) {
+		for _, name := range slices.Concat(l.Names, slices.Sorted(maps.Keys(l.failedAtOnce)), slices.Sorted(maps.Keys(l.unlisted))) {
 			c := &candidate{Case: Case{pkg, cmp.Or(name, gate.WholePackage)}, LeftOut: l.unlisted[name], isOpaque: l.isOpaque || !l.isCounted}
 			// The jobs may disagree on the order of the benchmarks, and on what each executes. The rows of an unlisted one are in every job.
 			sum := sha256.Sum256([]byte(pkg + " " + name))
@@ -181,7 +181,7 @@ func (m *Experiment) addCandidates(listings map[string]*listing) {
 // listBase marks the candidates that the base lacks or fails, and adds those that only the base has. After a survey the first pair shows
 // that instead, which saves a run of every benchmark.
 func (m *Experiment) listBase(ctx context.Context, ofHead map[string]*listing) error {
-	for _, pkg := range sorting.Keys(m.Sides[0].Binaries) {
+	for _, pkg := range slices.Sorted(maps.Keys(m.Sides[0].Binaries)) {
 		b := m.Sides[0].Binaries[pkg]
 		if b.File == "" || (ofHead[pkg] != nil && ofHead[pkg].isCounted) {
 			continue
@@ -306,7 +306,7 @@ func (m *Experiment) SkippedBenchmarks() (names []string) {
 			names = append(names, benchio.ShortPackage(b.Pkg)+" "+b.Name)
 		}
 	}
-	return slices.Compact(sorting.Copy(names))
+	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
 // noBenchmarkError returns an error that explains which flags exclude all benchmarks.
@@ -371,7 +371,7 @@ func (m *Experiment) ComparisonKey() string {
 	fmt.Fprintln(sum, gate.Schema, "process", m.Plan, m.Benchtime, m.Equal, m.Budget, m.Thresholds.String(), m.NoTurns, m.OwnTests, m.Processors)
 	fmt.Fprintf(sum, "%q\n", slices.Concat([]string{m.Bench, m.Packages, m.Tags, fmt.Sprint(m.Selected.Names)}, m.Args, m.parameters()))
 	for _, s := range m.Sides {
-		for _, pkg := range sorting.Keys(s.Binaries) {
+		for _, pkg := range slices.Sorted(maps.Keys(s.Binaries)) {
 			fmt.Fprintln(sum, pkg, s.Binaries[pkg].Fingerprint)
 		}
 	}

@@ -14,7 +14,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/change"
@@ -205,7 +204,7 @@ func (m *Experiment) analyzeChange() {
 			}
 		}
 	}
-	m.diff.names = slices.Compact(sorting.Copy(m.diff.names))
+	m.diff.names = slices.Compact(slices.Sorted(slices.Values(m.diff.names)))
 	m.diff.Change = change.Analyze(trees[0], trees[1], m.diff.names)
 	if len(m.diff.Unparsed) > 0 && m.SelectsChanged {
 		m.Remark("every change counts for the benchmarks that are built from %s, which the parser of %s refuses", textfmt.ListFirst(m.diff.Unparsed, 3), runtime.Version())

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/change"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
@@ -47,7 +46,7 @@ func (m *Experiment) listHead(ctx context.Context) (map[string]*listing, error) 
 	listings := map[string]*listing{}
 	var surveyed []*listing
 	withCounters := sync.OnceValue(func() map[string][]byte { return m.diff.WithCounters() })
-	for _, pkg := range sorting.Keys(m.Sides[1].Binaries) {
+	for _, pkg := range slices.Sorted(maps.Keys(m.Sides[1].Binaries)) {
 		b := m.Sides[1].Binaries[pkg]
 		hasSites, isOpaque := m.concerns(b)
 		if m.SelectsChanged && !m.Equal && !hasSites && !isOpaque {
@@ -177,7 +176,7 @@ func (m *Experiment) survey(ctx context.Context, listings []*listing) error {
 	executed := map[string]bool{}
 	for _, l := range listings {
 		for _, calls := range slices.Concat(slices.Collect(maps.Values(l.Calls)), slices.Collect(maps.Values(l.starts))) {
-			for _, site := range slices.Concat(sorting.Keys(calls.Timed), sorting.Keys(calls.SetUp)) {
+			for _, site := range slices.Concat(slices.Sorted(maps.Keys(calls.Timed)), slices.Sorted(maps.Keys(calls.SetUp))) {
 				executed[m.diff.Sites[site].Function] = true
 			}
 		}
@@ -189,7 +188,7 @@ func (m *Experiment) survey(ctx context.Context, listings []*listing) error {
 	})
 	// The benchmarks that execute a caller of the change are the likeliest to get there, and have the first half of the time.
 	isNear := func(l *listing, name string) bool {
-		return slices.ContainsFunc(sorting.Keys(cmp.Or(l.Calls[name], &runner.Calls{}).Timed), func(site int) bool { return m.diff.Sites[site].IsCaller })
+		return slices.ContainsFunc(slices.Sorted(maps.Keys(cmp.Or(l.Calls[name], &runner.Calls{}).Timed)), func(site int) bool { return m.diff.Sites[site].IsCaller })
 	}
 	limit := min(m.listingTime(), m.TimeLeft()/4, rareTime) / 2
 	for _, wanted := range []bool{true, false} {
@@ -220,7 +219,7 @@ func (m *Experiment) surveyPass(ctx context.Context, listings []*listing, keep f
 				if len(names) == 0 {
 					continue
 				}
-				request.Benchtime, request.Skip = length.String(), sorting.Keys(l.Failed)
+				request.Benchtime, request.Skip = length.String(), slices.Sorted(maps.Keys(l.Failed))
 				if pattern := runner.Pattern(names...); keep != nil && len(pattern) < maxPatternBytes {
 					request.Bench = pattern
 				}
@@ -295,7 +294,7 @@ func (l *listing) traceCalls(c *candidate, all []change.Site) bool {
 	}
 	c.calls = &runner.Calls{Timed: maps.Clone(own.Timed), Time: own.Time, IsParallel: own.IsParallel}
 	maps.DeleteFunc(c.calls.Timed, func(site int, _ float64) bool { return all[site].IsCaller })
-	c.Sites = slices.DeleteFunc(sorting.Keys(sites), func(site int) bool { return all[site].IsCaller })
+	c.Sites = slices.DeleteFunc(slices.Sorted(maps.Keys(sites)), func(site int) bool { return all[site].IsCaller })
 	c.isIncidental = len(c.calls.Timed) == 0 && !l.isOpaque
 	return len(c.Sites) > 0 || l.isOpaque || len(own.Timed) > 0
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/experiment"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/threshold"
@@ -52,7 +51,7 @@ func (m *gateRun) spendBudget(ctx context.Context) error {
 		}
 	}
 	// 1. One pair of each benchmark is enough for counters that are equal. Those that are worse must repeat.
-	sorting.Stable(others, func(i, j int) int { return cmp.Compare(m.RoleOf(i), m.RoleOf(j)) })
+	slices.SortStableFunc(others, func(i, j int) int { return cmp.Compare(m.RoleOf(i), m.RoleOf(j)) })
 	for _, i := range slices.Concat(leading, others) {
 		if !m.leads(i) && m.TimeLeft() < m.Budget/2 && m.spec.failOn != threshold.FailOnCounters {
 			break
@@ -72,8 +71,8 @@ func (m *gateRun) spendBudget(ctx context.Context) error {
 			worst[i] = max(worst[i], r.Worse())
 		}
 	}
-	sorting.Stable(leading, func(i, j int) int { return cmp.Compare(worst[j], worst[i]) })
-	sorting.Stable(others, func(i, j int) int {
+	slices.SortStableFunc(leading, func(i, j int) int { return cmp.Compare(worst[j], worst[i]) })
+	slices.SortStableFunc(others, func(i, j int) int {
 		return cmp.Or(cmp.Compare(m.RoleOf(i), m.RoleOf(j)), cmp.Compare(worst[j], worst[i]))
 	})
 	all := slices.Concat(leading, others)

@@ -14,7 +14,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
 	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/experiment"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/gatepage"
@@ -230,7 +229,7 @@ func (m *gateRun) failedRowsCommand(rows []*gate.Row) string {
 		args = append(args, m.spec.head)
 	}
 	if m.Sides[1].Dir != "" {
-		sorting.Ordered(packages)
+		slices.Sort(packages)
 		args = append(args, "--packages="+strings.Join(slices.Compact(packages), ","))
 	}
 	for _, f := range [][2]string{{"prepare", m.spec.prepare}, {"tags", m.Tags}, {"cpu", (*processorsFlag)(&m.Processors).String()}, {"args", (*argsFlag)(&m.Args).String()}} {

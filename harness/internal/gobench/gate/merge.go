@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -14,7 +15,6 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/experiment"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/threshold"
@@ -46,7 +46,7 @@ func readShards(dirs []string) ([]*shardResult, error) {
 		}
 		shards = append(shards, s)
 	}
-	sorting.Stable(shards, func(a, b *shardResult) int { return a.Shard.Index - b.Shard.Index })
+	slices.SortStableFunc(shards, func(a, b *shardResult) int { return a.Shard.Index - b.Shard.Index })
 	first := shards[0]
 	for i, s := range shards {
 		wanted := first.Shard
@@ -101,7 +101,7 @@ func mergeRecords(shards []*shardResult, s *gateSpec) *gate.Record {
 			}
 		}
 	}
-	for _, name := range sorting.Keys(files) {
+	for _, name := range slices.Sorted(maps.Keys(files)) {
 		r.Files = append(r.Files, files[name])
 	}
 	conclude(r, s)

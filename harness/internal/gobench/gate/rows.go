@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/experiment"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
@@ -81,7 +80,7 @@ func (m *gateRun) pairRows(i int) []*gate.Row {
 	if s.Verdict == "" && len(s.Screen) < gate.MinPairs {
 		s.LeftOut = cmp.Or(s.LeftOut, tooFewPairs)
 	}
-	lines := sorting.Collect(m.Journal.Valid(m.Cases[i]), func(a, b *experiment.JournalLine) int { return cmp.Or(a.Layout-b.Layout, a.Pair-b.Pair) })
+	lines := slices.SortedStableFunc(m.Journal.Valid(m.Cases[i]), func(a, b *experiment.JournalLine) int { return cmp.Or(a.Layout-b.Layout, a.Pair-b.Pair) })
 	for k, line := range lines[:len(s.Screen)] {
 		s.Screen[k], s.Layouts[gate.Screening][k] = line.Values, line.Layout
 	}

@@ -2,12 +2,12 @@ package gate
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/experiment"
@@ -208,7 +208,7 @@ func (m *gateRun) undirectedUnits() []string {
 			}
 		}
 	}
-	return sorting.Keys(units)
+	return slices.Sorted(maps.Keys(units))
 }
 
 // remarkFixedLayouts says why times were measured with one layout of each side, if any were.

@@ -2,9 +2,9 @@ package instructions
 
 import (
 	"debug/gosym"
+	"maps"
 	"os"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
+	"slices"
 )
 
 // A Line is a line of a source file, by the path that the binary records. Inlined code has its own lines.
@@ -63,7 +63,7 @@ func Read(out, binary string, operations int) (*Profile, error) {
 	}
 	p, sites := new(Profile), map[uint64]*site{}
 	functions, omitted := map[*gosym.Func]*function{}, map[*function]bool{}
-	for _, address := range sorting.Keys(c.executed) {
+	for _, address := range slices.Sorted(maps.Keys(c.executed)) {
 		symbol := table.PCToFunc(address)
 		f := functions[symbol]
 		if f == nil {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/advice"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/paired"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
@@ -74,7 +73,7 @@ func medianPair(from, to []float64) (float64, float64) {
 	for i := range order {
 		order[i] = i
 	}
-	sorting.Stable(order, func(i, j int) int { return cmp.Compare(to[i]*from[j], to[j]*from[i]) })
+	slices.SortStableFunc(order, func(i, j int) int { return cmp.Compare(to[i]*from[j], to[j]*from[i]) })
 	middle := order[len(order)/2]
 	return from[middle], to[middle]
 }
@@ -125,7 +124,7 @@ func compareAdvice(want advice.Change, from, to []float64) string {
 		}
 		got = append(got, math.Log(to[i]/from[i]))
 	}
-	sorting.Ordered(got)
+	slices.Sort(got)
 	least, middle, most := got[0], got[len(got)/2], got[len(got)-1]
 	const same = 0.15
 	expected := math.Log(want.Factor())

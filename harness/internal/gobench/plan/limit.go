@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 	"github.com/phantomdb/phantomdb/harness/internal/stats/forecast"
 )
@@ -131,7 +130,7 @@ func measured(g *forecast.Grid) []forecast.Point {
 			points = append(points, forecast.Point{At: g.At(i), Value: v})
 		}
 	}
-	sorting.Func(points, func(a, b forecast.Point) int { return a.At.Compare(b.At) })
+	slices.SortFunc(points, func(a, b forecast.Point) int { return a.At.Compare(b.At) })
 	return points
 }
 

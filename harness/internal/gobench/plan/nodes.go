@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/results"
 	"github.com/phantomdb/phantomdb/harness/scale"
@@ -64,7 +64,7 @@ func findNodeCurve(set *results.Set) (*nodeCurve, error) {
 	return slices.MaxFunc(curves, func(a, b *nodeCurve) int { return len(a.work) - len(b.work) }), nil
 }
 
-func (c *nodeCurve) sizes() []int { return sorting.Keys(c.work) }
+func (c *nodeCurve) sizes() []int { return slices.Sorted(maps.Keys(c.work)) }
 
 // at interpolates the throughput of a size. It returns 0 outside of the measured sizes.
 func (c *nodeCurve) at(nodes int) float64 {

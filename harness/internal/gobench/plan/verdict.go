@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // A verdict answers a question to plan. A greater one is worse.
@@ -54,7 +53,7 @@ type headline struct {
 
 // newHeadline joins some clauses. The worst comes first, and gives the verdict.
 func newHeadline(clauses ...clause) headline {
-	clauses = sorting.Collect(slices.Values(clauses), func(a, b clause) int { return int(b.verdict - a.verdict) })
+	clauses = slices.SortedStableFunc(slices.Values(clauses), func(a, b clause) int { return int(b.verdict - a.verdict) })
 	var texts []string
 	for _, c := range clauses {
 		texts = append(texts, c.text)

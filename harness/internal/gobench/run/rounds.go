@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
@@ -69,7 +68,7 @@ func (s *runSpec) selectOnly(args []string, cases []*results.Row) []string {
 	for _, row := range cases {
 		names, packages = append(names, row.Name), append(packages, row.Package)
 	}
-	packages = slices.Compact(sorting.Copy(packages))
+	packages = slices.Compact(slices.Sorted(slices.Values(packages)))
 	args = slices.Concat(args[:len(args)-len(s.Packages)], packages)
 	args[slices.IndexFunc(args, func(a string) bool { return strings.HasPrefix(a, "-bench=") })] = "-bench=" + runner.Pattern(names...)
 	s.Packages = packages

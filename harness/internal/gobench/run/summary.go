@@ -1,10 +1,10 @@
 package run
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
@@ -64,7 +64,7 @@ func columnsOf(rows []summaryRow) []column {
 	}
 	list := slices.DeleteFunc(slices.Clone(columns), func(c column) bool { return !has(c) })
 	for _, row := range rows {
-		for _, unit := range sorting.Keys(row.Values) {
+		for _, unit := range slices.Sorted(maps.Keys(row.Values)) {
 			standard := slices.ContainsFunc(columns, func(c column) bool { return slices.Contains(c.units, unit) })
 			if !standard && !measure.Known(unit) && !slices.Contains(own, unit) {
 				own = append(own, unit)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"net"
 	"slices"
@@ -15,7 +16,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/localhttp"
 	"github.com/phantomdb/phantomdb/harness/internal/base/nodemetrics"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/page/latencyseries"
 	"github.com/phantomdb/phantomdb/harness/internal/page/livepage"
 	"github.com/phantomdb/phantomdb/harness/measure"
@@ -110,7 +110,7 @@ func (w *runWatcher) addPoint(at time.Time, metrics map[string]float64) {
 			*to = v
 		}
 	}
-	for _, key := range sorting.Keys(metrics) {
+	for _, key := range slices.Sorted(maps.Keys(metrics)) {
 		metric, labels, _ := strings.Cut(key, "{")
 		v := metrics[key]
 		switch {

@@ -14,7 +14,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/gate"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -129,7 +128,7 @@ func Pattern(names ...string) string {
 		list = append(list, "^Benchmark"+strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^")+"$")
 	}
 	// The first alternative that matches counts, so a/b before a would take a for a mere parent.
-	sorting.Ordered(list)
+	slices.Sort(list)
 	return strings.Join(slices.Compact(list), "|")
 }
 

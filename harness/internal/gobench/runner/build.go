@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,7 +15,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/change"
 )
@@ -98,7 +98,7 @@ func (w *Workspace) runPrepareCommand(ctx context.Context, s *Side) error {
 
 // Compile builds the listed test binaries of a configured side. It reuses a binary of the other side if the sources are equal.
 func (w *Workspace) Compile(ctx context.Context, s, other *Side) error {
-	for _, pkg := range sorting.Keys(s.Binaries) {
+	for _, pkg := range slices.Sorted(maps.Keys(s.Binaries)) {
 		if b := s.Binaries[pkg]; !b.Reuse(other.Binaries[pkg]) {
 			if err := w.CompileOne(ctx, b); err != nil {
 				return err

@@ -7,9 +7,9 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/change"
 )
 
@@ -35,7 +35,7 @@ func (w *Workspace) ChangedFiles(ctx context.Context, base, head *Side) ([]strin
 			names[head.nameOf(filepath.Join(head.repository, name))] = true
 		}
 	}
-	return sorting.Keys(names), nil
+	return slices.Sorted(maps.Keys(names)), nil
 }
 
 // compareDirectories lists the files that differ below two directories.
@@ -61,7 +61,7 @@ func compareDirectories(base, head string) ([]string, error) {
 		}
 	}
 	maps.DeleteFunc(sums, func(_ string, both [2]string) bool { return both[0] == both[1] })
-	return sorting.Keys(sums), nil
+	return slices.Sorted(maps.Keys(sums)), nil
 }
 
 // nameOf returns the name of a path in the side: relative to its directory, or absolute if it is outside of the repository and so the
@@ -77,7 +77,7 @@ func (s *Side) nameOf(path string) string {
 // Tree returns the sources of the side's binaries.
 func (s *Side) Tree() change.Tree {
 	t := change.Tree{Dir: s.Dir, Checksums: map[string]string{}, ImportPaths: map[string]string{}}
-	for _, pkg := range sorting.Keys(s.Binaries) {
+	for _, pkg := range slices.Sorted(maps.Keys(s.Binaries)) {
 		b := s.Binaries[pkg]
 		for name, sum := range b.Sources {
 			if !strings.Contains(t.Checksums[name], sum) {

@@ -14,7 +14,6 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/change"
 )
 
@@ -144,7 +143,7 @@ func benchmarkText(dir, function string) string {
 			}
 		}
 	}
-	return strings.Join(sorting.Copy(texts), "\n")
+	return strings.Join(slices.Sorted(slices.Values(texts)), "\n")
 }
 
 // HasOwn reports whether the side's own test files of a binary declare a benchmark function.

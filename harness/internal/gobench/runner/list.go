@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -14,7 +15,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
 )
 
@@ -78,7 +78,7 @@ func (b *Binary) List(ctx context.Context, c *cli.Console, r ListRequest) (*List
 	for range maxCrashes {
 		// Only -v prints skips, and the name of a benchmark before it runs.
 		args := []string{"-test.run=^$", "-test.bench=" + r.Bench, "-test.benchtime=" + cmp.Or(r.Benchtime, "1x"), "-test.v"}
-		if done := slices.Concat(l.Names, l.Skipped, sorting.Keys(l.Failed), r.Skip); len(done) > 0 && b.CanSkip() {
+		if done := slices.Concat(l.Names, l.Skipped, slices.Sorted(maps.Keys(l.Failed)), r.Skip); len(done) > 0 && b.CanSkip() {
 			args = append(args, "-test.skip="+Pattern(done...))
 		}
 		run := &listingRun{Listing: l, args: b.Args}
@@ -162,7 +162,7 @@ func (run *listingRun) follow(line string) bool {
 		return false
 	}
 	name := run.withoutProcessors(end[2])
-	isParent := slices.ContainsFunc(sorting.Keys(run.Failed), func(failed string) bool { return strings.HasPrefix(failed, name+"/") })
+	isParent := slices.ContainsFunc(slices.Sorted(maps.Keys(run.Failed)), func(failed string) bool { return strings.HasPrefix(failed, name+"/") })
 	if end[1] == "SKIP" {
 		run.Skipped = append(run.Skipped, name)
 	} else if !isParent {

@@ -15,7 +15,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // ListPackages fills s.Binaries with the packages that match patterns, have tests and pass the filter wanted, and computes
@@ -92,7 +91,7 @@ const packagesPerCommand = 200
 // adds the repository's modules to s.modules.
 func (s *Side) hashPackages(ctx context.Context, c *cli.Console, lister *Side) error {
 	var text strings.Builder
-	for some := range slices.Chunk(sorting.Keys(s.Binaries), packagesPerCommand) {
+	for some := range slices.Chunk(slices.Sorted(maps.Keys(s.Binaries)), packagesPerCommand) {
 		part, err := lister.goCommand(ctx, c, []string{"list", "-deps", "-test", "-e", "-f", sourcesFormat()}, some)
 		if err != nil {
 			return err
@@ -166,7 +165,7 @@ func (b *Binary) hashSources() {
 	if b.IsBroken {
 		fmt.Fprintln(sum, b.side.Title) // makes the fingerprints differ, so that the binary is built, which reports the error
 	}
-	for _, name := range sorting.Keys(b.Sources) {
+	for _, name := range slices.Sorted(maps.Keys(b.Sources)) {
 		fmt.Fprintf(sum, "%s\n%s", name, b.Sources[name])
 	}
 	b.Fingerprint = fmt.Sprintf("%x", sum.Sum(nil))
@@ -253,10 +252,10 @@ func hashFile(path string) (string, error) {
 
 // Functions returns the benchmark functions of a listed binary.
 func (b *Binary) Functions() (functions []string) {
-	for _, name := range sorting.Keys(b.Sources) {
+	for _, name := range slices.Sorted(maps.Keys(b.Sources)) {
 		if path.Dir(name) == b.Folder && strings.HasSuffix(name, "_test.go") {
 			functions = append(functions, BenchmarksInFile(filepath.Join(b.sourceDir, path.Base(name)))...)
 		}
 	}
-	return slices.Compact(sorting.Copy(functions))
+	return slices.Compact(slices.Sorted(slices.Values(functions)))
 }

@@ -6,10 +6,10 @@ import (
 	"path"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // AddBenchmark adds a benchmark's function, without "Benchmark", to the binary of a directory of the side's module. It does not look at
@@ -44,7 +44,7 @@ func (s *Side) CompileAtOnce(ctx context.Context, c *cli.Console, to string, war
 	// No flag may reach the compiler, or the packages of go tool phantom would be compiled again.
 	compile := func(flags ...string) error {
 		args := append([]string{"test", "-c", "-vet=off", omitDebugFlag, "-o", to + string(filepath.Separator)}, flags...)
-		_, err := builder.goCommand(ctx, c, args, sorting.Keys(missing))
+		_, err := builder.goCommand(ctx, c, args, slices.Sorted(maps.Keys(missing)))
 		return err
 	}
 	g, err := s.readGoEnv(ctx, c)

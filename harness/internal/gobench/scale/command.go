@@ -18,7 +18,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/benchio"
@@ -160,7 +159,7 @@ func (s *scaleSpec) parseSizes(text string) error {
 	if len(s.sizes) < 2 {
 		return fmt.Errorf("%d size: expected two or more, such as 1,2,4", len(s.sizes))
 	}
-	sorting.Ordered(s.sizes)
+	slices.Sort(s.sizes)
 	return nil
 }
 

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/gobench/runner"
 )
@@ -46,7 +46,7 @@ func (v *validation) nameCases(ctx context.Context, cases []benchmark) error {
 		if listed[b.dir] == nil {
 			// The harness then also checks its variables.
 			l, err := v.source.Binaries[b.importPath()].List(ctx, v.console, runner.ListRequest{Bench: ".", Env: v.options.environment()})
-			if failed := sorting.Keys(l.Failed); err == nil && len(failed) > 0 {
+			if failed := slices.Sorted(maps.Keys(l.Failed)); err == nil && len(failed) > 0 {
 				err = errors.New(l.Failed[failed[0]])
 			}
 			if err != nil {

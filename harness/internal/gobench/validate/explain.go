@@ -9,7 +9,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
@@ -51,12 +50,12 @@ const maxRecommendations = 3
 // recommended twice.
 func (v *validation) explain(r *record, set *results.Set) {
 	rows := slices.DeleteFunc(slices.Clone(r.Rows), func(x *row) bool { return x.Value == nil })
-	sorting.Stable(rows, func(a, b *row) int { return cmp.Compare(a.headroom(), b.headroom()) })
+	slices.SortStableFunc(rows, func(a, b *row) int { return cmp.Compare(a.headroom(), b.headroom()) })
 	tightest, diagnoses := slices.Clone(rows), map[*row]diagnosis{}
 	for _, x := range rows {
 		diagnoses[x] = v.diagnose(x, set)
 	}
-	sorting.Stable(rows, func(a, b *row) int { return a.rank(diagnoses[a]) - b.rank(diagnoses[b]) })
+	slices.SortStableFunc(rows, func(a, b *row) int { return a.rank(diagnoses[a]) - b.rank(diagnoses[b]) })
 	r.Recommendations = []recommendation{}
 	for _, x := range rows {
 		d, state := diagnoses[x], "misses its baseline"

@@ -16,7 +16,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/bytesize"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
@@ -207,7 +206,7 @@ func (o *options) environment() []string {
 			env = append(env, fmt.Sprintf("PHANTOM_%s=%d", name, n))
 		}
 	}
-	sorting.Ordered(env)
+	slices.Sort(env)
 	return env
 }
 

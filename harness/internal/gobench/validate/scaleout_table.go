@@ -9,7 +9,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -28,7 +27,7 @@ type scaleOutLines []scaleOutLine
 
 func scaleOutOf(set *results.Set) (all scaleOutLines) {
 	rows, order := append(scaleOutRows(set, ProcessScaleOut), scaleOutRows(set, benchtext.ProcessRandomKeys)...), ScaleOutCases()
-	sorting.Stable(rows, func(a, b *results.Row) int {
+	slices.SortStableFunc(rows, func(a, b *results.Row) int {
 		x, xNodes := caseOf(a.Samples[0])
 		y, yNodes := caseOf(b.Samples[0])
 		return cmp.Or(slices.Index(order, x)-slices.Index(order, y), xNodes-yNodes)

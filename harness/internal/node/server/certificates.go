@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // renewalTime is how long before its end a certificate is reported. For a short-lived one it is a quarter of its life.
@@ -43,7 +41,7 @@ func readExpiries(dir string) (list []expiry) {
 	if !authority.to.IsZero() {
 		list = append(list, authority)
 	}
-	sorting.Func(list, func(a, b expiry) int { return strings.Compare(a.file, b.file) })
+	slices.SortFunc(list, func(a, b expiry) int { return strings.Compare(a.file, b.file) })
 	return list
 }
 

@@ -3,13 +3,14 @@ package server
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
@@ -36,7 +37,7 @@ func (n *server) warnOfUsersWithoutRoles(ctx context.Context, users map[string]p
 	if _, isListed := users[catalog.FirstRoleName]; !isListed {
 		warning += ", which the file must list too, or as another superuser"
 	}
-	for names := sorting.Keys(users); len(names) > 0 && ctx.Err() == nil; {
+	for names := slices.Sorted(maps.Keys(users)); len(names) > 0 && ctx.Err() == nil; {
 		attempt, cancel := context.WithTimeout(ctx, settingTimeout)
 		c, err := n.node.Engine().Credentials(attempt, names[0])
 		if err != nil {

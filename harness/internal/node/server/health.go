@@ -9,7 +9,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness/exposition"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
@@ -51,7 +50,7 @@ func weaknessesOf(s *cluster.Status) (w weaknesses) {
 		}
 		w.lagging = append(w.lagging, sh.Lagging...)
 	}
-	sorting.Ordered(w.lagging)
+	slices.Sort(w.lagging)
 	w.lagging = slices.Compact(w.lagging)
 	return w
 }

@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"maps"
 	"math"
 	"net/http"
 	"path/filepath"
 	"runtime"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -15,7 +17,6 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness/exposition"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/pgwire"
 )
 
@@ -211,7 +212,7 @@ func exposeTraffic(e exposition.Writer, s transport.Stats) {
 // exposeCalls writes what other nodes have asked this one for.
 func exposeCalls(e exposition.Writer, calls map[string]uint64) {
 	var samples []exposition.Sample
-	for _, service := range sorting.Keys(calls) {
+	for _, service := range slices.Sorted(maps.Keys(calls)) {
 		samples = append(samples, exposition.Of(float64(calls[service]), "service", service))
 	}
 	if len(samples) > 0 {

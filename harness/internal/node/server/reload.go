@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // reloadOn reloads the configuration at each signal until ctx ends.
@@ -75,6 +73,6 @@ func (s *config) flagsNeedingRestart(other *config) (names []string) {
 			names = append(names, name)
 		}
 	}
-	sorting.Ordered(names)
+	slices.Sort(names)
 	return slices.Compact(names)
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/harness/internal/accounting"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query"
 )
 
@@ -117,7 +116,7 @@ func accountBetween(before, now accountReading) recentAccount {
 			grown = append(grown, growth{from, &now.statements[i], d})
 		}
 	}
-	sorting.Func(grown, func(a, b growth) int { return cmp.Or(cmp.Compare(b.time, a.time), cmp.Compare(a.to.ID, b.to.ID)) })
+	slices.SortFunc(grown, func(a, b growth) int { return cmp.Or(cmp.Compare(b.time, a.time), cmp.Compare(a.to.ID, b.to.ID)) })
 
 	whole := growthOf(before.whole, now.whole)
 	r := recentAccount{Seconds: now.at.Sub(before.at).Seconds(), Time: whole.Total().Seconds() * 1000, States: whole.Segments()}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/query/catalog"
 )
@@ -62,7 +61,7 @@ func newRelationMap(schemas map[string]*catalog.Schema) (m relationMap) {
 			}
 		}
 	}
-	sorting.Func(m, func(a, b relation) int { return cmp.Compare(a.span.Start, b.span.Start) })
+	slices.SortFunc(m, func(a, b relation) int { return cmp.Compare(a.span.Start, b.span.Start) })
 	for i := 1; i < len(m); i++ {
 		m[i].tablesBefore = m[i-1].tablesThrough()
 	}

@@ -2,9 +2,8 @@ package flamegraph
 
 import (
 	"cmp"
+	"maps"
 	"slices"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // limits are those of a panel. With maxRows and maxNameColumns they bound the size of a file.
@@ -39,7 +38,7 @@ func (g *Graph) layOut(side int, limit limits) panel {
 	boxes := []box{{frame: g.root, width: 1}}
 	for i := 0; i < len(boxes); i++ {
 		caller := boxes[i]
-		names := sorting.Keys(caller.callees)
+		names := slices.Sorted(maps.Keys(caller.callees))
 		// After a subtraction the callees can cost more than their caller. They shrink to fit, and their tooltips keep the net
 		// costs. To drop the negative samples instead would count the noise of the subtracted setup as a cost.
 		sum := 0.0
@@ -63,9 +62,9 @@ func (g *Graph) layOut(side int, limit limits) panel {
 	count := len(boxes)
 	boxes = slices.DeleteFunc(boxes, func(b box) bool { return b.width < limit.width || b.row >= maxRows })
 	if len(boxes) > limit.frames {
-		sorting.Stable(boxes, func(a, b box) int { return cmp.Compare(b.width, a.width) })
+		slices.SortStableFunc(boxes, func(a, b box) int { return cmp.Compare(b.width, a.width) })
 		boxes = boxes[:limit.frames]
-		sorting.Stable(boxes, func(a, b box) int { return cmp.Or(a.row-b.row, cmp.Compare(a.left, b.left)) })
+		slices.SortStableFunc(boxes, func(a, b box) int { return cmp.Or(a.row-b.row, cmp.Compare(a.left, b.left)) })
 	}
 	return panel{boxes, count - len(boxes)}
 }

@@ -2,11 +2,11 @@ package trendverdict
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/history"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // A Finding has the changes that one commit can explain. A slower function shows in the throughput, the CPU time and the percentiles of
@@ -74,7 +74,7 @@ func Findings(t *history.Trend) []Finding {
 	for i := range order {
 		order[i] = i
 	}
-	sorting.Stable(order, func(i, j int) int {
+	slices.SortStableFunc(order, func(i, j int) int {
 		a, b := &t.Changes[i], &t.Changes[j]
 		spanA, spanB := spanOf(a), spanOf(b)
 		return cmp.Or(urgency(a)-urgency(b), (spanA.bad-spanA.good)-(spanB.bad-spanB.good), leadRank(a)-leadRank(b), cmp.Compare(factor(b), factor(a)))
@@ -141,8 +141,8 @@ func commitPositions(t *history.Trend) map[string]int {
 			}
 		}
 	}
-	commits := sorting.Keys(firstRun)
-	sorting.Stable(commits, func(a, b string) int { return strings.Compare(firstRun[a], firstRun[b]) })
+	commits := slices.Sorted(maps.Keys(firstRun))
+	slices.SortStableFunc(commits, func(a, b string) int { return strings.Compare(firstRun[a], firstRun[b]) })
 	positions := map[string]int{}
 	for i, commit := range commits {
 		positions[commit] = i + 1

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/history"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
@@ -121,7 +120,7 @@ func tooShort(all []*history.Series) (short []*history.Series) {
 
 // describeLargest describes the finding whose lead has the largest factor between its levels, and moves it to the front.
 func describeLargest(findings []Finding) string {
-	sorting.Stable(findings, func(a, b Finding) int { return cmp.Compare(factor(b.Lead()), factor(a.Lead())) })
+	slices.SortStableFunc(findings, func(a, b Finding) int { return cmp.Compare(factor(b.Lead()), factor(a.Lead())) })
 	c, verb := findings[0].Lead(), "changed"
 	if c.From != c.To {
 		verb = "drifted"

@@ -20,7 +20,7 @@ var pastFixes = []pastFix{
 		"txn/internal/server/leaseholder.go": {{"Leaseholder.proposeFor", after, "c.Quit = s.leadership.Done()", "if UNDONE { c.Quit = s.ctx.Done() }"}},
 	}},
 	{"destroyed-replica-stays-durable", map[string][]edit{ // fed59281
-		"txn/mvcc/engine.go": {{"Engine.raiseDurable", before, "raise(d.index, p.index)", "if UNDONE { d.index = atomicptr.Load(&d.store.durable) }; "}},
+		"txn/mvcc/engine.go": {{"Engine.raiseDurable", before, "raise(d.index, p.index)", "if UNDONE { d.index = d.store.durable.Load() }; "}},
 	}},
 	{"busy-loop-in-compute", map[string][]edit{ // bc3dbf94
 		"txn/internal/server/compute.go": {{"Leaseholder.openRows", instead, "if err := s.awaitVersions(ctx, left[0].intent.Txn); err != nil {",

@@ -11,7 +11,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 )
 
@@ -199,6 +198,6 @@ func withheldHint(env []string) string {
 	if len(names) == 0 {
 		return ""
 	}
-	sorting.Ordered(names)
+	slices.Sort(names)
 	return ". The values of these variables were withheld: " + strings.Join(names, ", ") + ". --migrate-env NAME=VALUE sets one"
 }

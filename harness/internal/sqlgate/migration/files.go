@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/source"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
 )
@@ -92,7 +91,7 @@ func ReadDiff(diff string, choice Transactions) (*Files, error) {
 			files = append(files, f)
 		}
 	}
-	sorting.Func(files, func(a, b *file) int { return compareNumbered(a.path, b.path) })
+	slices.SortFunc(files, func(a, b *file) int { return compareNumbered(a.path, b.path) })
 	return filesOf(files, choice)
 }
 
@@ -112,7 +111,7 @@ func filesBelow(arg string) (names []string, group string, err error) {
 		}
 		return err
 	})
-	sorting.Func(names, compareNumbered)
+	slices.SortFunc(names, compareNumbered)
 	return names, arg, err
 }
 
@@ -250,7 +249,7 @@ func (m *Files) addFiles(files []*file, choice Transactions) error {
 		run := rest[:n]
 		rest = rest[n:]
 		if !slices.ContainsFunc(run, func(f *file) bool { return f.sortKey == "" || f.isDown }) {
-			sorting.Stable(run, func(a, b *file) int { return strings.Compare(a.sortKey, b.sortKey) })
+			slices.SortStableFunc(run, func(a, b *file) int { return strings.Compare(a.sortKey, b.sortKey) })
 		}
 		var steps Steps
 		for i, f := range run {

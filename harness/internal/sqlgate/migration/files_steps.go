@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
@@ -35,7 +34,7 @@ func (f *file) sectionsUp() (all []section, err error) {
 	for _, marker := range slices.Concat(ups, f.tool.down.spans(f.text)) {
 		bounds = append(bounds, marker[0])
 	}
-	sorting.Ordered(bounds)
+	slices.Sort(bounds)
 	for i, start := range bounds[:len(bounds)-1] {
 		s := section{f, f.text[start:bounds[i+1]], lineAt(f.text, start) - 1}
 		if i == 0 && len(ups) > 0 {

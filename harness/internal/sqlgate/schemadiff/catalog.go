@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
 )
@@ -195,7 +194,7 @@ func (c Catalog) ColumnsFilledBy(sequence trace.Relation) (columns []ID) {
 			columns = append(columns, id)
 		}
 	}
-	sorting.Func(columns, func(a, b ID) int { return strings.Compare(a.String(), b.String()) })
+	slices.SortFunc(columns, func(a, b ID) int { return strings.Compare(a.String(), b.String()) })
 	return columns
 }
 

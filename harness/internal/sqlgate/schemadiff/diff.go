@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
 )
 
@@ -40,7 +39,7 @@ func Diff(before, after Catalog) (all []Change) {
 			all = append(all, Change{id, Added, "", now})
 		}
 	}
-	sorting.Func(all, func(a, b Change) int {
+	slices.SortFunc(all, func(a, b Change) int {
 		return cmp.Or(cmp.Compare(a.Table.Name, b.Table.Name), cmp.Compare(a.String(), b.String()), cmp.Compare(a.Action, b.Action), cmp.Compare(a.Detail, b.Detail))
 	})
 	return slices.CompactFunc(all, func(a, b Change) bool {

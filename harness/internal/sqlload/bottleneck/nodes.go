@@ -19,7 +19,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 )
 
@@ -119,7 +118,7 @@ type serverStatement struct {
 
 // statementsSince returns the statements that have run since an earlier reading, without the observer's own.
 func (r *clusterReading) statementsSince(earlier *clusterReading) (list []serverStatement) {
-	for _, at := range sorting.Collect(maps.Keys(r.statements), func(a, b statementAt) int { return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.id, b.id)) }) {
+	for _, at := range slices.SortedStableFunc(maps.Keys(r.statements), func(a, b statementAt) int { return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.id, b.id)) }) {
 		now, old := r.statements[at], earlier.statements[at]
 		if old == nil || old.calls > now.calls { // it is new, or its node has restarted or reset its statistics
 			old = &statementReading{}
@@ -134,7 +133,7 @@ func (r *clusterReading) statementsSince(earlier *clusterReading) (list []server
 				s.parts = append(s.parts, p)
 			}
 		}
-		sorting.Func(s.parts, func(a, b accounting.Part) int {
+		slices.SortFunc(s.parts, func(a, b accounting.Part) int {
 			return cmp.Or(cmp.Compare(a.State, b.State), cmp.Compare(a.Node, b.Node))
 		})
 		list = append(list, s)
@@ -200,7 +199,7 @@ func (o *Observer) profileNodes(ctx context.Context) *profile.Profile {
 		return nil
 	}
 	nodes := now.nodesSince(o.first)
-	sorting.Stable(nodes, func(a, b accounting.Node) int { return cmp.Compare(b.UsedCPUs, a.UsedCPUs) })
+	slices.SortStableFunc(nodes, func(a, b accounting.Node) int { return cmp.Compare(b.UsedCPUs, a.UsedCPUs) })
 	profiles := make([]*profile.Profile, min(len(nodes), maxProfiledNodes))
 	var profiling sync.WaitGroup
 	for i := range profiles {

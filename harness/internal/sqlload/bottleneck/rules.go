@@ -11,7 +11,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/finding"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
@@ -55,7 +54,7 @@ func Judge(e *Evidence) []finding.Finding {
 			others = append(others, *f)
 		}
 	}
-	sorting.Stable(leading, func(a, b finding.Finding) int { return cmp.Compare(b.Share, a.Share) })
+	slices.SortStableFunc(leading, func(a, b finding.Finding) int { return cmp.Compare(b.Share, a.Share) })
 	switch {
 	case largest == nil && len(leading)+len(others) == 0 && e.IsAtLimit:
 		return []finding.Finding{withoutAccount(e)}

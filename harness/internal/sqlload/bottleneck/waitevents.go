@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/accounting"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
@@ -129,7 +128,7 @@ func (e *Evidence) fillFromSamples(a *accounting.Account) bool {
 		ran = min(1, a.Nodes[0].UsedCPUs*float64(e.Elapsed)/running)
 	}
 	names := e.statementNames()
-	for _, x := range sorting.Collect(maps.Keys(w.Active), compareActivities) {
+	for _, x := range slices.SortedStableFunc(maps.Keys(w.Active), compareActivities) {
 		p := accounting.Part{Statement: names.of(x.Statement), State: x.State, Time: time.Duration(each * float64(w.Active[x]))}
 		if x.State == accounting.Running {
 			a.Add(accounting.Part{Statement: p.Statement, State: accounting.CPUWait, Time: time.Duration(float64(p.Time) * (1 - ran))})

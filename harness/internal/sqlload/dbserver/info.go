@@ -2,10 +2,11 @@ package dbserver
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 )
 
@@ -76,7 +77,7 @@ const copiesQuery = `select 1 + (select count(*) from pg_stat_replication where 
 // String returns the version and the settings.
 func (s Info) String() string {
 	text := s.Version
-	for _, name := range sorting.Keys(s.Settings) {
+	for _, name := range slices.Sorted(maps.Keys(s.Settings)) {
 		text += fmt.Sprintf(", %s %s", name, s.Settings[name])
 	}
 	return text

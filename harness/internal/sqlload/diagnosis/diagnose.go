@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
 )
@@ -54,7 +53,7 @@ const (
 
 // Diagnose returns the problems of a statement, the largest first. Of executions with the same plan it examines the heaviest.
 func (s *Schema) Diagnose(st *trace.Statement) (all []Problem) {
-	executions := sorting.Collect(slices.Values(st.Executions), func(a, b trace.Execution) int { return cmp.Compare(b.Read, a.Read) })
+	executions := slices.SortedStableFunc(slices.Values(st.Executions), func(a, b trace.Execution) int { return cmp.Compare(b.Read, a.Read) })
 	seen, isConstant := map[string]bool{}, constantsOf(st)
 	for _, e := range executions {
 		if outline := strings.Join(e.Outline(), "\n"); !seen[outline] {
@@ -64,7 +63,7 @@ func (s *Schema) Diagnose(st *trace.Statement) (all []Problem) {
 	for i := range all {
 		all[i].withholdGuesses(st.Text)
 	}
-	sorting.Stable(all, func(a, b Problem) int { return cmp.Compare(b.Read-b.Kept, a.Read-a.Kept) })
+	slices.SortStableFunc(all, func(a, b Problem) int { return cmp.Compare(b.Read-b.Kept, a.Read-a.Kept) })
 	return all
 }
 

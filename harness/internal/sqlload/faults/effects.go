@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -65,7 +64,7 @@ type outcomes struct {
 // sortedBy returns a copy of the recorded outcomes, sorted by the time that at selects.
 func (r *recorder) sortedBy(at func(outcome) time.Duration) outcomes {
 	all := slices.Clone(r.outcomes)
-	sorting.Func(all, func(a, b outcome) int { return cmp.Compare(at(a), at(b)) })
+	slices.SortFunc(all, func(a, b outcome) int { return cmp.Compare(at(a), at(b)) })
 	return outcomes{all, at}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os/exec"
 	"slices"
 	"strings"
@@ -11,7 +12,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/fault"
 	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
@@ -54,7 +54,7 @@ func (hooks Hooks) Add(text string, heals bool) error {
 }
 
 // kinds returns the kinds of fault that the user has commands for.
-func (hooks Hooks) kinds() []fault.Kind { return sorting.Keys(hooks) }
+func (hooks Hooks) kinds() []fault.Kind { return slices.Sorted(maps.Keys(hooks)) }
 
 // validate returns an error for a fault without a begin command. The heal command is optional: a restart, for example, ends by itself.
 func (hooks Hooks) validate() error {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/fault"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/schedule"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/workload"
@@ -109,7 +108,7 @@ func (c *Config) checkKinds(kinds []fault.Kind, w *workload.Workload, localNodes
 
 // unknownFaultError returns the error for a kind that is not among known. It names the nearest one, or else all.
 func unknownFaultError(kind fault.Kind, known []fault.Kind) error {
-	sorting.Ordered(known)
+	slices.Sort(known)
 	all := JoinKinds(slices.Compact(known))
 	if near := cli.Nearest(string(kind), strings.Fields(all)); near != "" {
 		return fmt.Errorf("unknown fault %q, did you mean %q?", kind, near)

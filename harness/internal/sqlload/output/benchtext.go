@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/result"
@@ -38,7 +39,7 @@ func WriteBenchmarkText(r *result.Result, w io.Writer) error {
 	WriteTextHeader(w)
 	// As comments: benchstat compares no results whose configuration lines differ, and two versions of a server are what users compare.
 	fmt.Fprintf(w, "# server: %s\n", r.Server.Version)
-	for _, name := range sorting.Keys(r.Server.Settings) {
+	for _, name := range slices.Sorted(maps.Keys(r.Server.Settings)) {
 		fmt.Fprintf(w, "# server-%s: %s\n", strings.ReplaceAll(name, "_", "-"), r.Server.Settings[name])
 	}
 	if r.Load.Setup != "" {

@@ -15,7 +15,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/page/livepage"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/datacheck"
@@ -136,7 +135,7 @@ func loadChart(r *result.Result) *livepage.LoadChart {
 	if !r.Load.IsCurve() || len(loads) == 0 {
 		return nil
 	}
-	sorting.Func(loads, func(a, b *loadtest.Result) int { return cmp.Compare(a.OfferedRate(), b.OfferedRate()) }) // arrivals are random
+	slices.SortFunc(loads, func(a, b *loadtest.Result) int { return cmp.Compare(a.OfferedRate(), b.OfferedRate()) }) // arrivals are random
 	c := new(livepage.LoadChart)
 	for _, x := range loads {
 		c.Rates = append(c.Rates, x.OfferedRate())

@@ -8,7 +8,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/finding"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/result"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/statementtimes"
@@ -79,7 +78,7 @@ func splitKinds(n int, cost func(kind int) (failed int64, nanos float64)) (shown
 	if n <= maxKinds {
 		return all, nil
 	}
-	sorting.Stable(all, func(a, b int) int { return cmp.Or(cmp.Compare(failed[b], failed[a]), cmp.Compare(nanos[b], nanos[a])) })
+	slices.SortStableFunc(all, func(a, b int) int { return cmp.Or(cmp.Compare(failed[b], failed[a]), cmp.Compare(nanos[b], nanos[a])) })
 	return all[:topKinds], all[topKinds:]
 }
 

@@ -4,12 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 )
@@ -38,7 +38,7 @@ type kindFinding struct {
 // errorClasses returns the error counts sorted by class. The caller holds mu.
 func (t *tally) errorClasses() []classTally {
 	list := []classTally{}
-	for _, class := range sorting.Keys(t.errors) {
+	for _, class := range slices.Sorted(maps.Keys(t.errors)) {
 		list = append(list, *t.errors[class])
 	}
 	return list

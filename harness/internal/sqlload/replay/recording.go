@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
@@ -144,7 +144,7 @@ func (rec *Recording) chooseDatabase(ctx context.Context, wanted string) error {
 			counts[e.Database]++
 		}
 	})
-	switch names := sorting.Keys(counts); {
+	switch names := slices.Sorted(maps.Keys(counts)); {
 	case err != nil:
 		return err
 	case counts[wanted] > 0 || len(names) == 0:
@@ -264,7 +264,7 @@ func (rec *Recording) Gaps() (all []string) {
 			all = append(all, fmt.Sprintf("%s: %d", what, n))
 		}
 	}
-	for _, lack := range sorting.Keys(rec.Missing) {
+	for _, lack := range slices.Sorted(maps.Keys(rec.Missing)) {
 		if lack != lackOfConfinement {
 			add(rec.Missing[lack], string(lack))
 		}
@@ -299,10 +299,10 @@ func (rec *Recording) Caveats() (lines []string) {
 	if len(rec.Missing)+len(rec.OtherDatabases)+rec.broken+rec.tooLong > 0 {
 		lines = append(lines, "", "not replayed:")
 	}
-	for _, lack := range sorting.Keys(rec.Missing) {
+	for _, lack := range slices.Sorted(maps.Keys(rec.Missing)) {
 		say(rec.Missing[lack], string(lack))
 	}
-	for _, database := range sorting.Keys(rec.OtherDatabases) {
+	for _, database := range slices.Sorted(maps.Keys(rec.OtherDatabases)) {
 		say(rec.OtherDatabases[database], "statements in database "+database)
 	}
 	say(rec.broken, "malformed records")

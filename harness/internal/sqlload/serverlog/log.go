@@ -16,7 +16,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfile"
 )
 
@@ -87,7 +86,7 @@ func Open(paths ...string) (*Log, error) {
 		}
 		begins[path] = l.begin
 	}
-	paths = sorting.Collect(slices.Values(paths), func(a, b string) int { return begins[a].Compare(begins[b]) })
+	paths = slices.SortedStableFunc(slices.Values(paths), func(a, b string) int { return begins[a].Compare(begins[b]) })
 	return newLog(paths...), nil
 }
 

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -65,7 +64,7 @@ func Sum(all []Statement) (total time.Duration) {
 
 // ByTime returns the statements by their total time, the longest first.
 func ByTime(all []Statement) []Statement {
-	return sorting.Collect(slices.Values(all), func(a, b Statement) int { return cmp.Compare(b.Total, a.Total) })
+	return slices.SortedStableFunc(slices.Values(all), func(a, b Statement) int { return cmp.Compare(b.Total, a.Total) })
 }
 
 // maxStatements bounds a table. Further ones count as others.
@@ -161,7 +160,7 @@ func Merge(a, b []Statement) (all []Statement) {
 }
 
 func sorted(all []Statement) []Statement {
-	sorting.Func(all, func(a, b Statement) int {
+	slices.SortFunc(all, func(a, b Statement) int {
 		return cmp.Or(cmp.Compare(a.Script, b.Script), a.Line-b.Line, cmp.Compare(b.Total, a.Total), cmp.Compare(a.Text, b.Text))
 	})
 	return all

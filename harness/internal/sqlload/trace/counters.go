@@ -3,10 +3,10 @@ package trace
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
 )
 
@@ -50,6 +50,6 @@ func (c Counters) Since(earlier Counters) (list []TableWork) {
 			list = append(list, w)
 		}
 	}
-	sorting.Func(list, func(a, b TableWork) int { return cmp.Or(cmp.Compare(a.Schema, b.Schema), cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(list, func(a, b TableWork) int { return cmp.Or(cmp.Compare(a.Schema, b.Schema), cmp.Compare(a.Name, b.Name)) })
 	return list
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/paired"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/adapter"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
@@ -109,7 +108,7 @@ func (v *Comparison) Measure(ctx context.Context, c *cli.Console, servers Server
 	}); err != nil {
 		return err
 	}
-	sorting.Ordered(v.Rates)
+	slices.Sort(v.Rates)
 	if len(v.Rates) == 0 {
 		v.Rates = v.chooseRates()
 	}
@@ -150,7 +149,7 @@ func (v *Comparison) chooseRates() (rates []float64) {
 	for _, x := range v.compared {
 		capacities = append(capacities, x.medianCapacity())
 	}
-	sorting.Ordered(capacities)
+	slices.Sort(capacities)
 	shares := run.CurveShares
 	for _, capacity := range slices.Backward(capacities) {
 		if len(rates) > 1 && rates[1] < capacity {
@@ -162,7 +161,7 @@ func (v *Comparison) chooseRates() (rates []float64) {
 				rates = append(rates, rate)
 			}
 		}
-		sorting.Ordered(rates)
+		slices.Sort(rates)
 		rates, shares = slices.Compact(rates), []float64{0.3, 0.7}
 	}
 	return rates

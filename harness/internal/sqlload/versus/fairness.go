@@ -12,7 +12,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/dbserver"
 )
@@ -83,7 +82,7 @@ func requireSettings(ctx context.Context, node *pgconn.Config, settings map[stri
 		return nil
 	}
 	var changes []string
-	for _, name := range sorting.Keys(settings) {
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		if dbserver.QueryValue(ctx, conn, "show "+name) != settings[name] {
 			node.RuntimeParams[name] = settings[name]
 			changes = append(changes, fmt.Sprintf("ALTER ROLE %s SET %s = '%s'", node.User, name, settings[name]))

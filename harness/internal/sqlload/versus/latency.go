@@ -8,7 +8,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/sqlload/loadtest"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -59,7 +58,7 @@ func (all rounds) quantile(q float64) (latency time.Duration, whyNot string) {
 		}
 		byRound = append(byRound, float64(d))
 	}
-	sorting.Ordered(byRound)
+	slices.Sort(byRound)
 	return time.Duration(stats.Median(byRound)), ""
 }
 

@@ -13,7 +13,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/paired"
@@ -57,7 +56,7 @@ func (v *Comparison) facts() []row {
 		maps.Copy(settings, x.server.Settings)
 	}
 	rows := []row{v.row("version", func(x *side) string { return x.server.Version })}
-	for _, name := range append(sorting.Keys(settings), "copies") {
+	for _, name := range append(slices.Sorted(maps.Keys(settings)), "copies") {
 		rows = append(rows, v.row(name, func(x *side) string { return x.setting(name) }))
 	}
 	rows = append(rows, v.row("reached through", (*side).route))

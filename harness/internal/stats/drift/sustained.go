@@ -1,7 +1,8 @@
 package drift
 
 import (
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
+	"slices"
+
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -20,8 +21,8 @@ func Sustained(values []float64, floor float64) float64 {
 	}
 	// Quartiles leave out the noise. The confidence interval of a slope would also leave out a smooth curve, for its autocorrelation.
 	n := len(values) / 4
-	before := sorting.Copy(values[:n])[3*n/4]
-	growth := sorting.Copy(values[len(values)-n:])[n/4] - before
+	before := slices.Sorted(slices.Values(values[:n]))[3*n/4]
+	growth := slices.Sorted(slices.Values(values[len(values)-n:]))[n/4] - before
 	if growth <= max(before, floor) {
 		last, _ := measure.TheilSen(at[len(at)/2:], values[len(at)/2:], driftConfidence)
 		growth = min(growth, last.Slope)

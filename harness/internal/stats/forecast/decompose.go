@@ -1,10 +1,10 @@
 package forecast
 
 import (
+	"maps"
 	"math"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
 
@@ -32,7 +32,7 @@ func decompose(g *Grid, periods []int, sign float64) *decomposition {
 	for i, v := range outliers {
 		d.plain[i] = v
 	}
-	d.outliers = sorting.Keys(outliers)
+	d.outliers = slices.Sorted(maps.Keys(outliers))
 	d.remove(findJumps(d.plain, periods))
 	d.remove(findShifts(d.plain, periods, max(int(2*Day/g.Step), maxOutlierRun+1)))
 	return d
@@ -51,7 +51,7 @@ func (d *decomposition) remove(shifts []Shift, halfway []int) {
 		}
 	}
 	d.shifts = append(d.shifts, shifts...)
-	sorting.Func(d.shifts, func(a, b Shift) int { return a.Step - b.Step })
+	slices.SortFunc(d.shifts, func(a, b Shift) int { return a.Step - b.Step })
 }
 
 // endsWithShift reports whether the only outliers are the last values of a series as smooth as a size. Those are rather yesterday's import

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // Day is the step of daily peaks.
@@ -185,7 +183,7 @@ func combine(all []Series, how string) (points []Point) {
 			points = append(points, p)
 		}
 	}
-	sorting.Func(points, func(a, b Point) int { return a.At.Compare(b.At) })
+	slices.SortFunc(points, func(a, b Point) int { return a.At.Compare(b.At) })
 	return points
 }
 
@@ -200,7 +198,7 @@ func medianSpacing(points []Point) time.Duration {
 	if len(all) == 0 {
 		return 0
 	}
-	sorting.Ordered(all)
+	slices.Sort(all)
 	median := all[(len(all)-1)/2]
 	for _, unit := range []time.Duration{Day, time.Hour, time.Minute, time.Second} {
 		if rounded := median.Round(unit); (rounded - median).Abs() < median/10 {
@@ -230,7 +228,7 @@ func (g *Grid) fill(points []Point, shift time.Duration) (counts []int) {
 // dropIncomplete makes gaps of the steps that have less than three quarters of their points, and so may lack their peak. It removes
 // gaps at both ends.
 func (g *Grid) dropIncomplete(counts []int, full float64) {
-	full = min(full, float64(sorting.Copy(counts)[len(counts)/2])) // a metric may exist only in office hours
+	full = min(full, float64(slices.Sorted(slices.Values(counts))[len(counts)/2])) // a metric may exist only in office hours
 	for i, n := range counts {
 		if n > 0 && float64(n) < 0.75*math.Floor(full) {
 			g.Partial = append(g.Partial, Point{At: g.At(i), Value: g.Values[i]})

@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
 
@@ -44,7 +43,7 @@ func halfWidths(h *history, past []*backtest, periods []int) []float64 {
 	if len(relative) == 0 {
 		return usual
 	}
-	sorting.Ordered(relative)
+	slices.Sort(relative)
 	const normalFactor = 2.45 // of the mean absolute error, for a normal distribution: few errors may not show their tail
 	factor := max(relative[min(int(Confidence*float64(len(relative)+1)), len(relative)-1)], normalFactor)
 	for i := range usual {

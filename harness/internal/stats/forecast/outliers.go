@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
 
@@ -28,7 +27,7 @@ func findOutliers(values []float64, period int) map[int]float64 {
 	for i, v := range values {
 		deviations = appendKnown(deviations, math.Abs(v-expected[i]))
 	}
-	sorting.Ordered(deviations)
+	slices.Sort(deviations)
 	limit, found := outlierFactor*deviations[len(deviations)*9/10], map[int]float64{}
 	clean := slices.Clone(values)
 	isFar := func(i int) bool {
@@ -69,7 +68,7 @@ func runningMedian(values []float64, period, window int) []float64 {
 				}
 			}
 		}
-		if sorting.Ordered(near); len(near) >= 4 { // of fewer, half may be spikes
+		if slices.Sort(near); len(near) >= 4 { // of fewer, half may be spikes
 			medians[i] = stats.Median(near)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
 
@@ -39,7 +38,7 @@ func (f *Forecast) coverPeaks(h *history, spiky, plain []float64, block, cycle i
 			excess = append(excess, slices.Max(over))
 		}
 	}
-	sorting.Ordered(excess)
+	slices.Sort(excess)
 	levels = levels[len(spiky):]
 	swings := make([]float64, len(plain))
 	for i, v := range plain {

@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
 
@@ -127,7 +126,7 @@ func findShifts(values []float64, periods []int, lasting int) (shifts []Shift, h
 			candidates, scores[step] = append(candidates, step), mean*math.Sqrt(float64(len(box)))
 		}
 	}
-	sorting.Stable(candidates, func(a, b int) int { return cmp.Compare(scores[b], scores[a]) })
+	slices.SortStableFunc(candidates, func(a, b int) int { return cmp.Compare(scores[b], scores[a]) })
 	for _, step := range candidates {
 		if slices.Max(scores[max(step-c.lag/2, 0):min(step+c.lag/2+1, len(scores))]) > scores[step] ||
 			slices.ContainsFunc(shifts, func(s Shift) bool { return max(s.Step-step, step-s.Step) < c.lag }) {
@@ -137,7 +136,7 @@ func findShifts(values []float64, periods []int, lasting int) (shifts []Shift, h
 			shifts = append(shifts, Shift{step, size})
 		}
 	}
-	sorting.Func(shifts, func(a, b Shift) int { return a.Step - b.Step })
+	slices.SortFunc(shifts, func(a, b Shift) int { return a.Step - b.Step })
 	if n := len(shifts); n > 0 && len(values)-shifts[n-1].Step < lasting && !c.endsWithRecord(shifts) {
 		shifts = shifts[:n-1]
 	}

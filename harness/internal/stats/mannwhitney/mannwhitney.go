@@ -3,8 +3,6 @@ package mannwhitney
 import (
 	"math"
 	"slices"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 const (
@@ -73,7 +71,7 @@ func sorted(xs []float64) []float64 {
 	if slices.IsSorted(xs) {
 		return xs
 	}
-	return sorting.Copy(xs)
+	return slices.Sorted(slices.Values(xs))
 }
 
 // isExactAffordable estimates the steps of exactP: for each distinct value it scans a table, and extends the cells that

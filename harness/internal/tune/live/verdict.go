@@ -3,11 +3,11 @@ package live
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/paired"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
@@ -94,7 +94,7 @@ func (s *series) winsorized() *series {
 			means = append(means, s.Milliseconds[i]/calls)
 		}
 	}
-	sorting.Ordered(means)
+	slices.Sort(means)
 	limit := means[len(means)-1-(len(means)+5)/10]
 	c := *s
 	c.Milliseconds = slices.Clone(s.Milliseconds)
@@ -166,7 +166,7 @@ func compare(before, after *window, u use) (_ verdict, reason string, _ *Evidenc
 	var drifts []float64
 	var tableTime, matchedTime, tableWrites, otherWrites float64
 	var callsBefore, callsAfter, mostVanished float64
-	for _, key := range sorting.Keys(before.Statements) {
+	for _, key := range slices.Sorted(maps.Keys(before.Statements)) {
 		m := match{before: before.Statements[key], after: after.Statements[key]}
 		if m.before.isOnTable() && m.before.isFrequent() {
 			tableTime += sum(m.before.Milliseconds)
@@ -211,7 +211,7 @@ func compare(before, after *window, u use) (_ verdict, reason string, _ *Evidenc
 	// 2. A statement has changed if its interval lies beyond both no change and the drift of the server.
 	drift := 0.0
 	if len(drifts) > 0 {
-		drift = sorting.Copy(drifts)[len(drifts)/2]
+		drift = slices.Sorted(slices.Values(drifts))[len(drifts)/2]
 	}
 	e.Drift = math.Expm1(drift)
 	gainLimit, lossLimit := min(drift, 0), max(drift, 0)
@@ -221,7 +221,7 @@ func compare(before, after *window, u use) (_ verdict, reason string, _ *Evidenc
 	}
 	var mix []match
 	var hasGain, mayGain, hasLoss bool
-	sorting.Stable(onTable, func(a, b match) int { return cmp.Compare(math.Abs(b.savedTime()), math.Abs(a.savedTime())) })
+	slices.SortStableFunc(onTable, func(a, b match) int { return cmp.Compare(math.Abs(b.savedTime()), math.Abs(a.savedTime())) })
 	for _, m := range onTable {
 		change := logChange(m)
 		isFaster, isSlower := change.High < gainLimit-minGain, change.Low > lossLimit+minEffect

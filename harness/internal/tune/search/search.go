@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/stats"
 )
 
@@ -22,7 +21,7 @@ type result struct {
 func (r result) mean() float64 { return stats.Mean(r.values) }
 
 func sortBestFirst(results []result) {
-	sorting.Stable(results, func(a, b result) int { return cmp.Compare(b.mean(), a.mean()) })
+	slices.SortStableFunc(results, func(a, b result) int { return cmp.Compare(b.mean(), a.mean()) })
 }
 
 const (

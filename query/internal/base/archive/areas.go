@@ -1,16 +1,16 @@
 package archive
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // Areas returns Snapshot.Areas: the parts of some sorted spans that are not dropped. Dropped spans have an end, and may overlap. It sorts
 // them.
 func Areas(spans, dropped []meta.Span) (areas []Span) {
-	sorting.Func(dropped, func(a, b meta.Span) int { return strings.Compare(a.Start, b.Start) })
+	slices.SortFunc(dropped, func(a, b meta.Span) int { return strings.Compare(a.Start, b.Start) })
 	for _, rest := range spans {
 		for _, gap := range dropped {
 			if gap.End <= rest.Start || (rest.End != "" && gap.Start >= rest.End) {

@@ -9,11 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sort"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -252,7 +252,7 @@ func (s *Server) prepare(ctx context.Context, q *Prepare, packed []byte) (*Prepa
 		if p.Plan, err = c.Reserve(ctx, tx, rows, q); err != nil {
 			return err
 		}
-		sorting.Func(p.Plan.Parts, func(a, b Part) int { return bytes.Compare(a.Start, b.Start) })
+		slices.SortFunc(p.Plan.Parts, func(a, b Part) int { return bytes.Compare(a.Start, b.Start) })
 		return p.save(tx, q.ID)
 	})
 	if all && err == nil { // another node may be clearing the span of a dropped table, whose number a table gets back
@@ -343,7 +343,7 @@ func (s *Server) write(ctx context.Context, q *Write, block []byte) error {
 		if len(rows) == 0 {
 			return nil
 		}
-		sorting.Func(rows, func(a, b txn.Row) int { return strings.Compare(a.Key, b.Key) }) // new keys can have another order
+		slices.SortFunc(rows, func(a, b txn.Row) int { return strings.Compare(a.Key, b.Key) }) // new keys can have another order
 		return s.putRows(ctx, q, rows)
 	}
 	err = Each(raw, func(key, value []byte) error {

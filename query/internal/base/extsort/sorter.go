@@ -2,9 +2,9 @@ package extsort
 
 import (
 	"context"
+	"maps"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/base/spill"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -137,7 +137,7 @@ func (s *Sorter) freeMemory() error {
 
 // sortedPartitions returns the partitions in the order of their keys.
 func (s *Sorter) sortedPartitions() (list []*partition) {
-	for _, prefix := range sorting.Keys(s.partitions) {
+	for _, prefix := range slices.Sorted(maps.Keys(s.partitions)) {
 		list = append(list, s.partitions[prefix])
 	}
 	return list

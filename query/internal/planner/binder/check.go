@@ -7,7 +7,6 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -29,7 +28,7 @@ type Checks struct {
 func BindChecks(t *catalog.Table, list []catalog.Check) (*Checks, error) {
 	b := &binder{resolver: resolver{schema: t.Scope()}}
 	s := b.rowScope(t)
-	c := &Checks{List: sorting.Collect(slices.Values(list), func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) })}
+	c := &Checks{List: slices.SortedStableFunc(slices.Values(list), func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) })}
 	for _, column := range s.sources[0].columns {
 		c.Columns, c.Types = append(c.Columns, column.id), append(c.Types, column.typ)
 	}
@@ -128,7 +127,7 @@ func CheckColumns(t *catalog.Table, c catalog.Check) ([]int, error) {
 		return nil, err
 	}
 	columns := columnsOf(s.sources[0], e)
-	sorting.Ordered(columns)
+	slices.Sort(columns)
 	return columns, nil
 }
 

@@ -6,7 +6,6 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/schema/inheritance"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -29,7 +28,7 @@ func BindTrigger(schema *catalog.Schema, sql string, s *pgquery.CreateTrigStmt) 
 			g.Events = append(g.Events, e)
 		}
 	}
-	sorting.Ordered(g.Events)
+	slices.Sort(g.Events)
 	if g.EachRow && s.Events&triggerTruncate != 0 {
 		return nil, g, sqlstate.New(sqlstate.FeatureNotSupported, "TRUNCATE FOR EACH ROW triggers are not supported")
 	}

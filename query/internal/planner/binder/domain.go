@@ -8,7 +8,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -182,7 +181,7 @@ func (b *binder) domainChecks(e *plan.Expr, t *catalog.Type) (checks []domainChe
 	}
 	inner := &binder{resolver: resolver{schema: b.schema}, ctx: b.ctx, lastID: b.lastID}
 	s, id := inner.domainScope(t.Domain)
-	for _, c := range sorting.Collect(slices.Values(t.Domain.Checks), func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) }) {
+	for _, c := range slices.SortedStableFunc(slices.Values(t.Domain.Checks), func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) }) {
 		condition, err := inner.storedCondition(s, c.Condition)
 		if err == nil {
 			err = b.countCopies(e, 1)

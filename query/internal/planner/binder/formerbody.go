@@ -10,7 +10,6 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/base/routine"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -121,7 +120,7 @@ func unqualifiedNamespaces(caller *catalog.Schema, f *catalog.Function, isTruste
 	// An intruder's object is younger than the one that it imitates.
 	original := func(all []namesake) (namespace string) {
 		all = slices.DeleteFunc(all, func(n namesake) bool { return catalog.IsTemporary(n.namespace) })
-		sorting.Func(all, func(a, b namesake) int { return cmp.Compare(a.number, b.number) })
+		slices.SortFunc(all, func(a, b namesake) int { return cmp.Compare(a.number, b.number) })
 		if i := slices.IndexFunc(all, func(n namesake) bool { return isTrusted(n.number, n.namespace, n.access) }); i >= 0 {
 			return all[i].namespace
 		}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -92,7 +91,7 @@ func (b *binder) guardOf(t *catalog.Table, through viewChain) *guard {
 			g.policies = append(g.policies, p)
 		}
 	}
-	sorting.Func(g.policies, func(a, b *catalog.Policy) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(g.policies, func(a, b *catalog.Policy) int { return strings.Compare(a.Name, b.Name) })
 	return g
 }
 

@@ -1,12 +1,12 @@
 package binder
 
 import (
+	"maps"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/system"
@@ -14,7 +14,7 @@ import (
 )
 
 // seriesNames are the set-returning functions.
-var seriesNames = append(slices.Concat(sorting.Keys(documentSeries), jsonRecordSetFunctions), "generate_series", "generate_subscripts", "string_to_table", splitToTable, regexpMatches, "unnest", expandArray, partitionAncestors, partitionTree, listeningChannels, explodePrivileges)
+var seriesNames = append(slices.Concat(slices.Sorted(maps.Keys(documentSeries)), jsonRecordSetFunctions), "generate_series", "generate_subscripts", "string_to_table", splitToTable, regexpMatches, "unnest", expandArray, partitionAncestors, partitionTree, listeningChannels, explodePrivileges)
 
 const partitionAncestors, partitionTree = "pg_partition_ancestors", "pg_partition_tree"
 

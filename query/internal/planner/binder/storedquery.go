@@ -2,6 +2,7 @@ package binder
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -9,7 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/schema/boundsql"
 	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
@@ -175,7 +175,7 @@ func init() { boundsql.NeedsConstraint, boundsql.ColumnsRead = NeedsConstraint, 
 
 // ColumnsRead returns the columns of a table or a view that a view, a policy or a standard body names, in order.
 func ColumnsRead(schema *catalog.Schema, p catalog.StoredSQL, t *catalog.Table) []int {
-	return sorting.Keys(columnsRead(Reads(schema, p), t))
+	return slices.Sorted(maps.Keys(columnsRead(Reads(schema, p), t)))
 }
 
 // NeedsConstraint reports whether a view, a policy or a standard body relies on a constraint of t: it names it in ON CONFLICT, or it

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 
@@ -50,7 +49,7 @@ func beforeRowTriggers(c *Change) (list []*catalog.Trigger) {
 	for _, e := range c.Merges {
 		list = append(list, c.Table.TriggersFor(e, true, true, c.Sets)...)
 	}
-	sorting.Func(list, func(a, b *catalog.Trigger) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(list, func(a, b *catalog.Trigger) int { return strings.Compare(a.Name, b.Name) })
 	return slices.Compact(list)
 }
 

@@ -2,12 +2,13 @@ package binder
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/base/typeinfo"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
@@ -173,7 +174,7 @@ func (b *resolver) otherTypeNamed(n *pgquery.TypeName) (value.Type, bool) {
 
 // errUnknownType returns the error for a type that does not exist or is not supported.
 func (b *resolver) errUnknownType(n *pgquery.TypeName, name string, at int) error {
-	hint := "The supported types are " + strings.Join(sorting.Keys(typeNames), ", ") + ", enums and composite types, arrays of them, and domains."
+	hint := "The supported types are " + strings.Join(slices.Sorted(maps.Keys(typeNames)), ", ") + ", enums and composite types, arrays of them, and domains."
 	code, text := sqlstate.UndefinedObject, "type %q does not exist"
 	if namespace, _ := parse.QualifiedName(n.Names); namespace == system.Catalog {
 		code, text = sqlstate.FeatureNotSupported, "type %q is not supported"

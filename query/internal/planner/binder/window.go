@@ -8,7 +8,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -448,7 +447,7 @@ func (w *windowCollector) addWindows(b *binder, rel plan.Rel) plan.Rel {
 	}
 	results := w.applyDefaults(b, defaults)
 	// Longer sort orders come first, so that their prefixes can reuse them.
-	sorting.Stable(w.all, func(x, y *windowSpec) int { return len(y.partitionBy) + len(y.keys) - len(x.partitionBy) - len(x.keys) })
+	slices.SortStableFunc(w.all, func(x, y *windowSpec) int { return len(y.partitionBy) + len(y.keys) - len(x.partitionBy) - len(x.keys) })
 	var sorted []plan.Key
 	for _, d := range w.all {
 		interrupt.Check(b.ctx)

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/inverted"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -43,7 +42,7 @@ func (s *TokenSearch) Indexes() (list []uint16) {
 	for _, a := range s.Args {
 		list = append(list, a.Indexes()...)
 	}
-	sorting.Ordered(list)
+	slices.Sort(list)
 	return slices.Compact(list)
 }
 

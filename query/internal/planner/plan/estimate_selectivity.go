@@ -6,7 +6,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/inverted"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -48,7 +47,7 @@ func (e *Estimator) dampedSelectivity(conds []*Expr, ofJoin bool) float64 {
 		}
 		selectivities = append(selectivities, s)
 	}
-	sorting.Ordered(selectivities)
+	slices.Sort(selectivities)
 	product, exponent := 1.0, 1.0
 	for _, s := range selectivities {
 		product *= math.Pow(s, exponent)

@@ -4,11 +4,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
-	"github.com/phantomdb/phantomdb/query/internal/base/syncmap"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/schema/inheritance"
@@ -28,7 +27,7 @@ type use struct {
 	parent *catalog.Table
 	row    []*plan.Expr // by column
 	conds  []*plan.Expr
-	levels syncmap.Map // a *level for each partitioned *catalog.Table that an execution has reached
+	levels sync.Map // a *level for each partitioned *catalog.Table that an execution has reached
 }
 
 // A level has the key of a partitioned table for a use.
@@ -230,7 +229,7 @@ func (p *Pruner) appendMembers(list []*catalog.Table, u *use, t *catalog.Table, 
 		s.addRange(&l.ranges.Ranges[i])
 	}
 	if s.keys > 1 { // so that a list selects the same plan in any order
-		sorting.Ordered(s.found)
+		slices.Sort(s.found)
 	}
 	for _, i := range distinct(s.found) {
 		if list, err = p.appendMembers(list, u, partitions.Tables[i], eval); err != nil {

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // PrimaryKey returns the primary key of a table as an index with the ID 0.
@@ -97,7 +96,7 @@ func ParentsFirst(s *catalog.Schema, t *catalog.Table) []*catalog.Table {
 		return depths[t]
 	}
 	list := s.Descendants(t)
-	sorting.Stable(list, func(a, b *catalog.Table) int { return cmp.Compare(depth(a), depth(b)) })
+	slices.SortStableFunc(list, func(a, b *catalog.Table) int { return cmp.Compare(depth(a), depth(b)) })
 	return list
 }
 

@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 const (
@@ -59,7 +57,7 @@ func SearchAll(list []*Query, open Open, maxRows int) (keys []string, found bool
 			return nil, false, err
 		}
 	}
-	sorting.Ordered(keys)
+	slices.Sort(keys)
 	return slices.Compact(keys), true, nil
 }
 
@@ -100,7 +98,7 @@ func (s *search) unite(operands []*Query, limit int) (keys []string, ok bool) {
 		}
 		keys = append(keys, more...)
 	}
-	sorting.Ordered(keys)
+	slices.Sort(keys)
 	return slices.Compact(keys), true
 }
 
@@ -118,7 +116,7 @@ func (s *search) count(operands []*Query, quorum, limit int) (keys []string, ok 
 		}
 	}
 	maps.DeleteFunc(counts, func(_ string, n int) bool { return n < quorum })
-	return sorting.Keys(counts), quorum > 0 && len(counts) <= limit
+	return slices.Sorted(maps.Keys(counts)), quorum > 0 && len(counts) <= limit
 }
 
 // intersect is evaluate for an intersection. One complete operand is enough.
@@ -166,7 +164,7 @@ func (s *search) readList(q *Query, limit int) (keys []string, complete bool) {
 		if err != nil {
 			s.err = err
 		} else if !more {
-			sorting.Ordered(l.keys) // a prefix can match several tokens of a row
+			slices.Sort(l.keys) // a prefix can match several tokens of a row
 			l.keys, l.rest = slices.Compact(l.keys), nil
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -46,8 +45,8 @@ func NewMap(strategy Strategy, bounds []*Bound) (*Map, error) {
 			m.spans = append(m.spans, ownedSpan{s, i})
 		}
 	}
-	sorting.Func(m.spans, func(a, b ownedSpan) int { return a.Start.Compare(b.Start) })
-	sorting.Ordered(m.moduli)
+	slices.SortFunc(m.spans, func(a, b ownedSpan) int { return a.Start.Compare(b.Start) })
+	slices.Sort(m.moduli)
 	m.moduli = slices.Compact(m.moduli)
 	return m, nil
 }

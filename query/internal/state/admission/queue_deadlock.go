@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 	"time"
-
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // A WaitGraph knows which sessions wait for locks, and for whom.
@@ -140,7 +138,7 @@ func (q *Queue) breakLockCycles(ctx context.Context, again bool) {
 	if len(databases) == 0 {
 		return
 	}
-	sorting.Ordered(databases)
+	slices.Sort(databases)
 	awaited := q.graph.Awaited(ctx, slices.Compact(databases))
 	q.mu.Lock()
 	defer q.mu.Unlock()

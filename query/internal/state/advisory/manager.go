@@ -13,7 +13,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/syncmap"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/state/sqlerror"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -51,7 +50,7 @@ type Manager struct {
 	stop          context.CancelFunc  // ends keepLease; nil if it does not run
 
 	isLeased     atomic.Bool // the node may have written its lease
-	seenExpiries syncmap.Map // the hlc.Timestamp of each other node's lease when it was last read, which saves most reads
+	seenExpiries sync.Map    // the hlc.Timestamp of each other node's lease when it was last read, which saves most reads
 }
 
 // register records that a session requests a lock, and starts keepLease if it is not running.

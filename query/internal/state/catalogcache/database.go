@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/base/invariant"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/state/sqlerror"
@@ -28,21 +27,21 @@ type Database struct {
 	// Name is the name that clients asked for, empty for the first database.
 	Name  string
 	Locks tablelock.Database
-	fence atomicptr.Pointer[string] // the fenceKey of this node
-	root  *catalog.Root             // the location of the catalog
+	fence atomic.Pointer[string] // the fenceKey of this node
+	root  *catalog.Root          // the location of the catalog
 	// empty is the schema for transactions that are older than the database.
 	empty *catalog.Schema
 
 	// schema is the latest schema, and past the one before, or an older one that a transaction has read
 	// since. schemaMu guards writes of both.
-	schema   atomicptr.Pointer[catalog.Schema]
-	past     atomicptr.Pointer[catalog.Schema]
+	schema   atomic.Pointer[catalog.Schema]
+	past     atomic.Pointer[catalog.Schema]
 	schemaMu sync.Mutex
 	leases   leases[*catalog.Schema]
-	renewal  atomicptr.Pointer[Renewal] // nil if none runs
-	trimmed  atomic.Uint64              // the version at the last TrimChanges
+	renewal  atomic.Pointer[Renewal] // nil if none runs
+	trimmed  atomic.Uint64           // the version at the last TrimChanges
 	// latestStatistics holds the latest statistics. statisticsDue is when to look for newer ones, in nanoseconds of the wall clock.
-	latestStatistics atomicptr.Pointer[catalog.AllStatistics]
+	latestStatistics atomic.Pointer[catalog.AllStatistics]
 	statisticsPause  atomic.Int64 // see completeStatistics; in Unix nanoseconds
 	statisticsDue    atomic.Int64
 	askedStatistics  atomic.Uint64 // see CatchUpStatistics
@@ -59,14 +58,14 @@ func (c *Cluster) NewDatabase(name string, root *catalog.Root) *Database {
 func (d *Database) Root() *catalog.Root { return d.root }
 
 // LastSchema returns the latest schema that the node has read, nil if there is none.
-func (d *Database) LastSchema() *catalog.Schema { return atomicptr.Load(&d.schema) }
+func (d *Database) LastSchema() *catalog.Schema { return d.schema.Load() }
 
 // PastSchema returns the other cached schema, which older transactions see. It may be nil.
-func (d *Database) PastSchema() *catalog.Schema { return atomicptr.Load(&d.past) }
+func (d *Database) PastSchema() *catalog.Schema { return d.past.Load() }
 
 // LastSchemaOrEmpty is LastSchema with an empty schema in the place of nil.
 func (d *Database) LastSchemaOrEmpty() *catalog.Schema {
-	return cmp.Or(atomicptr.Load(&d.schema), d.empty)
+	return cmp.Or(d.schema.Load(), d.empty)
 }
 
 // LeasedSchema returns the schema if a lease covers all timestamps that a transaction can see, and otherwise nil. read is when the
@@ -119,10 +118,10 @@ func fenceKey(root *catalog.Root, node txn.NodeID) string {
 // HoldFence makes a transaction fail if another one takes a table lock without an answer from this node, and so without having waited for
 // it. leased says that the transaction uses ExactSchema.
 func (d *Database) HoldFence(tx *txn.Tx, leased bool) error {
-	key := atomicptr.Load(&d.fence)
+	key := d.fence.Load()
 	if key == nil {
 		key = new(fenceKey(d.Root(), d.runner.Node.ID()))
-		atomicptr.Store(&d.fence, key)
+		d.fence.Store(key)
 	}
 	if leased {
 		return tx.HoldVouched(*key, &d.leases)
@@ -146,7 +145,7 @@ func (d *Database) GiveUpLease(at hlc.Timestamp) (until hlc.Timestamp) {
 // plan cache compares pointers. A writer must hold the versions of its tables. A transaction that is older than the
 // database gets an empty schema. A dropped database gives an error.
 func (d *Database) SchemaFor(ctx context.Context, tx *txn.Tx) (*catalog.Schema, error) {
-	s, err := d.root.LoadSince(ctx, tx, d.SchemaOfVersion, atomicptr.Load(&d.schema))
+	s, err := d.root.LoadSince(ctx, tx, d.SchemaOfVersion, d.schema.Load())
 	if errors.Is(err, catalog.ErrDropped) && tx.ReadsFollowers() {
 		return d.empty, nil // a read of the past, before the database was created
 	}
@@ -167,7 +166,7 @@ func (d *Database) SchemaFor(ctx context.Context, tx *txn.Tx) (*catalog.Schema, 
 
 // auditLease asserts that a lease which covers a transaction has the definitions that the transaction has read from the catalog.
 func (d *Database) auditLease(tx *txn.Tx, stored *catalog.Schema) {
-	l := atomicptr.Load(&d.leases.latest)
+	l := d.leases.latest.Load()
 	if !invariant.Audits() || !l.covers(tx.At(), tx.At()) || !l.exact || tx.At() < l.read || l.value.Version == stored.Version || tx.Wrote("", "") {
 		return
 	}
@@ -188,11 +187,11 @@ func (d *Database) remember(s *catalog.Schema) *catalog.Schema {
 	if k := d.SchemaOfVersion(s.Version); k != nil { // after a change, many sessions load the schema at once
 		return k
 	}
-	if latest := atomicptr.Load(&d.schema); latest != nil && s.Version < latest.Version {
-		atomicptr.Store(&d.past, s)
+	if latest := d.schema.Load(); latest != nil && s.Version < latest.Version {
+		d.past.Store(s)
 	} else {
-		atomicptr.Store(&d.past, latest)
-		atomicptr.Store(&d.schema, s)
+		d.past.Store(latest)
+		d.schema.Store(s)
 		d.runner.NoteCatalogShard()
 	}
 	return s
@@ -213,7 +212,7 @@ func (d *Database) exists(ctx context.Context) (found bool, err error) {
 
 // SchemaOfVersion returns a version of the schema if it is in schema or past, and nil otherwise.
 func (d *Database) SchemaOfVersion(version uint64) *catalog.Schema {
-	for _, s := range []*catalog.Schema{atomicptr.Load(&d.schema), atomicptr.Load(&d.past)} {
+	for _, s := range []*catalog.Schema{d.schema.Load(), d.past.Load()} {
 		if s != nil && s.Version == version {
 			return s
 		}
@@ -248,10 +247,10 @@ func (d *Database) Refresh(ctx context.Context) error {
 func (d *Database) ForgetStaleSchema(err error) {
 	var aborted *txn.AbortedError
 	if errors.As(err, &aborted) && strings.HasPrefix(aborted.Key, catalog.Home) {
-		atomicptr.Store(&d.leases.latest, nil)
+		d.leases.latest.Store(nil)
 	}
 }
 
 // AsSQL converts an error to a sqlstate.Error. It uses the database's schema to name the table and the key of a
 // conflict.
-func (d *Database) AsSQL(err error) error { return sqlerror.FromIn(err, atomicptr.Load(&d.schema)) }
+func (d *Database) AsSQL(err error) error { return sqlerror.FromIn(err, d.schema.Load()) }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -23,7 +22,7 @@ type Cluster struct {
 	runner *runner.Runner
 	// directories are leases of the database list, and latest is the latest known one.
 	directories leases[*catalog.Directory]
-	latest      atomicptr.Pointer[catalog.Directory]
+	latest      atomic.Pointer[catalog.Directory]
 	roles       roleCache
 	relay       relay
 	leaseNeeded chan struct{} // wakes KeepLeases
@@ -40,7 +39,7 @@ func New(r *runner.Runner) *Cluster {
 }
 
 // LastDirectory returns the latest database list that the node has read, nil if there is none.
-func (c *Cluster) LastDirectory() *catalog.Directory { return atomicptr.Load(&c.latest) }
+func (c *Cluster) LastDirectory() *catalog.Directory { return c.latest.Load() }
 
 // GiveUpLease is Database.GiveUpLease for the directory.
 func (c *Cluster) GiveUpLease(at hlc.Timestamp) (until hlc.Timestamp) {
@@ -80,7 +79,7 @@ func (c *Cluster) loadDirectory(ctx context.Context, tx *txn.Tx) (*catalog.Direc
 	last := c.LastDirectory()
 	dir, err := catalog.LoadDirectory(ctx, tx, last)
 	if err == nil && dir.Version > 0 && (last == nil || dir.Version > last.Version) {
-		atomicptr.CompareAndSwap(&c.latest, last, dir)
+		c.latest.CompareAndSwap(last, dir)
 	}
 	return dir, err
 }
@@ -96,7 +95,7 @@ func (c *Cluster) CreateDirectory(ctx context.Context) (dir *catalog.Directory, 
 		return err
 	})
 	if err == nil {
-		atomicptr.CompareAndSwap(&c.latest, nil, dir)
+		c.latest.CompareAndSwap(nil, dir)
 	}
 	return dir, runner.ErrOfPreparation(ctx, err)
 }
@@ -138,7 +137,7 @@ func (c *Cluster) ChangeDirectory(ctx context.Context, change directoryChange) e
 			return run(tx)
 		})
 		if err == nil && next != nil {
-			atomicptr.Store(&c.latest, next)
+			c.latest.Store(next)
 		}
 		return err
 	})

@@ -8,7 +8,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/state/tablelock"
 	"github.com/phantomdb/phantomdb/txn"
@@ -39,7 +38,7 @@ type lease[T any] struct {
 
 // leases holds the latest lease of a part of the catalog. Functions change it, since each importer would compile methods again.
 type leases[T comparable] struct {
-	latest atomicptr.Pointer[lease[T]]
+	latest atomic.Pointer[lease[T]]
 	usage
 	mu     sync.Mutex
 	closed hlc.Timestamp // guarded by mu; a transaction that read the catalog at this timestamp or before begins no lease
@@ -62,7 +61,7 @@ func (s *leases[T]) covering(tx *txn.Tx) *lease[T] {
 
 // coveringRange is covering for the timestamps in [from, to].
 func (s *leases[T]) coveringRange(from, to hlc.Timestamp) *lease[T] {
-	if !shortcut.CatalogLease.Take(atomicptr.Load(&s.latest).covers(from, to)) {
+	if !shortcut.CatalogLease.Take(s.latest.Load().covers(from, to)) {
 		return nil
 	}
 	for {
@@ -71,7 +70,7 @@ func (s *leases[T]) coveringRange(from, to hlc.Timestamp) *lease[T] {
 		}
 	}
 	// From here on, the horizon that giveUpLease returns covers the caller.
-	if l := atomicptr.Load(&s.latest); l.covers(from, to) {
+	if l := s.latest.Load(); l.covers(from, to) {
 		return l
 	}
 	return nil
@@ -93,7 +92,7 @@ func giveUpLease[T comparable](s *leases[T], at hlc.Timestamp) (until hlc.Timest
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = max(s.closed, at)
-	atomicptr.Store(&s.latest, nil)
+	s.latest.Store(nil)
 	return hlc.Timestamp(s.horizon.Load())
 }
 
@@ -106,18 +105,18 @@ func beginLease[T comparable](s *leases[T], c *Cluster, content T, at hlc.Timest
 	next := &lease[T]{content, at, at.Add(c.leaseLengthAt(at)), at, c.runner.SupportsFormat(meta.FormatExactLeases)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch l := atomicptr.Load(&s.latest); {
+	switch l := s.latest.Load(); {
 	case at <= s.closed, l != nil && l.until >= next.until:
 		return
 	case l != nil && l.value == content:
 		next.from = l.from // nothing has changed since, so the lease also covers earlier reads
 	}
-	atomicptr.Store(&s.latest, next)
+	s.latest.Store(next)
 }
 
 // renewLease is extendLease, unless the current lease is good enough for tx.
 func renewLease[T comparable](ctx context.Context, s *leases[T], c *Cluster, tx *txn.Tx, root *catalog.Root, content T, gates *tablelock.Gates) error {
-	if l := atomicptr.Load(&s.latest); l != nil && l.value == content && l.until >= tx.Horizon().Add(leaseSlack/2) {
+	if l := s.latest.Load(); l != nil && l.value == content && l.until >= tx.Horizon().Add(leaseSlack/2) {
 		return nil
 	}
 	return extendLease(ctx, s, c, tx, root, content, gates)
@@ -126,7 +125,7 @@ func renewLease[T comparable](ctx context.Context, s *leases[T], c *Cluster, tx 
 // extendLease begins a lease on content, the catalog below a root as tx has read it, unless a change is under way. It removes the lease
 // barriers that failed sessions have left. gates receives the gates of table locks, unless it is nil.
 func extendLease[T comparable](ctx context.Context, s *leases[T], c *Cluster, tx *txn.Tx, root *catalog.Root, content T, gates *tablelock.Gates) error {
-	if l := atomicptr.Load(&s.latest); l != nil && l.until >= tx.At().Add(c.leaseLengthAt(tx.At())) {
+	if l := s.latest.Load(); l != nil && l.until >= tx.At().Add(c.leaseLengthAt(tx.At())) {
 		return nil
 	}
 	read := tx.At()

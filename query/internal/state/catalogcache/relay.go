@@ -8,13 +8,13 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
@@ -77,11 +77,11 @@ type relay struct {
 	started time.Time // an observation within a lease of that may precede an announcement from before the node's start
 
 	mu           sync.Mutex
-	databases    map[uint32]*relayedDatabase      // guarded by mu; by ID
-	announced    hlc.Timestamp                    // guarded by mu; see NoteAnnouncement
-	roles        atomicptr.Pointer[catalog.Roles] // those of the last readObservation, so that the next reads only their version
-	pausedUntil  time.Time                        // guarded by mu
-	firstFailure time.Time                        // guarded by mu; of the requests since the last answer
+	databases    map[uint32]*relayedDatabase   // guarded by mu; by ID
+	announced    hlc.Timestamp                 // guarded by mu; see NoteAnnouncement
+	roles        atomic.Pointer[catalog.Roles] // those of the last readObservation, so that the next reads only their version
+	pausedUntil  time.Time                     // guarded by mu
+	firstFailure time.Time                     // guarded by mu; of the requests since the last answer
 }
 
 // A relayedDatabase lets the node and its children share a request.
@@ -284,11 +284,11 @@ func (c *Cluster) readObservation(ctx context.Context, id uint32) (found *observ
 
 // observeCluster adds the roles and the database list to an observation.
 func (c *Cluster) observeCluster(ctx context.Context, tx *txn.Tx, o *observation) error {
-	roles, err := catalog.LoadRoles(ctx, tx, atomicptr.Load(&c.relay.roles))
+	roles, err := catalog.LoadRoles(ctx, tx, c.relay.roles.Load())
 	if err != nil {
 		return err
 	}
-	atomicptr.Store(&c.relay.roles, roles)
+	c.relay.roles.Store(roles)
 	o.rolesVersion = roles.Version
 	dir, err := c.loadDirectory(ctx, tx)
 	if err != nil {

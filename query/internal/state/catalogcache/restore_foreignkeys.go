@@ -2,10 +2,10 @@ package catalogcache
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/schema/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/state/sqlerror"
@@ -118,7 +118,7 @@ func (c archiveCatalog) publishForeignKeys(ctx context.Context, tx *txn.Tx, r *t
 	if err != nil {
 		return err
 	}
-	names := sorting.Keys(added)
+	names := slices.Sorted(maps.Keys(added))
 	for _, name := range names {
 		old := schema.Table(name)
 		t := old.Copy()

@@ -10,7 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/catalogedit"
 	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/state/tablelock"
@@ -49,7 +48,7 @@ func RolesIn(edits []catalogedit.Edit) (roles []uint32, err error) {
 			roles = append(roles, g.To, g.By)
 		}
 	}
-	sorting.Ordered(roles)
+	slices.Sort(roles)
 	return slices.DeleteFunc(slices.Compact(roles), func(oid uint32) bool { return oid < catalog.FirstOID }), nil
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -23,7 +22,7 @@ const (
 
 // A roleCache holds the latest roles that the node knows.
 type roleCache struct {
-	latest atomicptr.Pointer[knownRoles]
+	latest atomic.Pointer[knownRoles]
 	// changes counts the changes that were announced to the node.
 	changes    atomic.Uint64
 	refreshing atomic.Bool
@@ -50,7 +49,7 @@ func (c *Cluster) rolesDue() time.Duration {
 
 // rolesWithin is CurrentRoles that tries to reload them from some age on.
 func (c *Cluster) rolesWithin(ctx context.Context, due time.Duration) (*catalog.Roles, error) {
-	k, age := atomicptr.Load(&c.roles.latest), time.Duration(0)
+	k, age := c.roles.latest.Load(), time.Duration(0)
 	if k != nil {
 		age = time.Since(k.since) // each statement comes here, and Since reads one clock where Now reads two
 	}
@@ -71,7 +70,7 @@ func (c *Cluster) rolesWithin(ctx context.Context, due time.Duration) (*catalog.
 
 // loadRoles reads the roles, and caches them unless another load was faster.
 func (c *Cluster) loadRoles(ctx context.Context, o txn.TxOptions) (roles *catalog.Roles, err error) {
-	last, next := atomicptr.Load(&c.roles.latest), &knownRoles{since: time.Now(), changes: c.roles.changes.Load()}
+	last, next := c.roles.latest.Load(), &knownRoles{since: time.Now(), changes: c.roles.changes.Load()}
 	var known *catalog.Roles
 	if last != nil {
 		known = last.roles
@@ -86,15 +85,15 @@ func (c *Cluster) loadRoles(ctx context.Context, o txn.TxOptions) (roles *catalo
 	case known != nil && next.roles.Version < known.Version && o.Followers: // a follower has not applied the last change yet
 		return known, nil
 	}
-	atomicptr.CompareAndSwap(&c.roles.latest, last, next)
+	c.roles.latest.CompareAndSwap(last, next)
 	return next.roles, nil
 }
 
 // confirmRoles records that the roles had a version at some time, so that the cached ones need no reload if they are of that version. An
 // announced change still causes one.
 func (c *Cluster) confirmRoles(version uint64, at time.Time) {
-	if k := atomicptr.Load(&c.roles.latest); k != nil && k.roles.Version == version && at.After(k.since) {
-		atomicptr.CompareAndSwap(&c.roles.latest, k, &knownRoles{k.roles, at, k.changes})
+	if k := c.roles.latest.Load(); k != nil && k.roles.Version == version && at.After(k.since) {
+		c.roles.latest.CompareAndSwap(k, &knownRoles{k.roles, at, k.changes})
 	}
 }
 
@@ -115,7 +114,7 @@ func (c *Cluster) AnnounceRoles(ctx context.Context) {
 
 // LastRoles returns the latest roles that the node has read, nil if there are none.
 func (c *Cluster) LastRoles() *catalog.Roles {
-	if k := atomicptr.Load(&c.roles.latest); k != nil {
+	if k := c.roles.latest.Load(); k != nil {
 		return k.roles
 	}
 	return nil

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/consensus/account"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
@@ -27,7 +26,7 @@ func (d *Database) BeginRenewal(tx *txn.Tx) *Renewal {
 		return nil
 	}
 	r := &Renewal{tx.At().Add(d.cluster.leaseLengthAt(tx.At())), make(chan struct{})}
-	if !atomicptr.CompareAndSwap(&d.renewal, nil, r) {
+	if !d.renewal.CompareAndSwap(nil, r) {
 		return nil
 	}
 	return r
@@ -36,7 +35,7 @@ func (d *Database) BeginRenewal(tx *txn.Tx) *Renewal {
 // EndRenewal ends a renewal, whether it has succeeded or not. It does nothing for nil.
 func (d *Database) EndRenewal(r *Renewal) {
 	if r != nil {
-		atomicptr.Store(&d.renewal, nil)
+		d.renewal.Store(nil)
 		close(r.done)
 	}
 }
@@ -44,7 +43,7 @@ func (d *Database) EndRenewal(r *Renewal) {
 // AwaitRenewal waits for a running renewal that would cover tx, and reports whether one has ended. The wait is bounded, because the
 // renewal may wait for a write of tx.
 func (d *Database) AwaitRenewal(ctx context.Context, tx *txn.Tx) bool {
-	r := atomicptr.Load(&d.renewal)
+	r := d.renewal.Load()
 	if r == nil || r.until < tx.Horizon() || !d.hasExpiredFor(tx) {
 		return false
 	}
@@ -59,6 +58,6 @@ func (d *Database) AwaitRenewal(ctx context.Context, tx *txn.Tx) bool {
 }
 
 func (d *Database) hasExpiredFor(tx *txn.Tx) bool {
-	l := atomicptr.Load(&d.leases.latest)
+	l := d.leases.latest.Load()
 	return l != nil && l.until < tx.Horizon()
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
@@ -20,24 +19,24 @@ const (
 
 // LastStatistics returns the latest statistics that the node has read, nil if there are none.
 func (d *Database) LastStatistics() *catalog.AllStatistics {
-	return atomicptr.Load(&d.latestStatistics)
+	return d.latestStatistics.Load()
 }
 
 // Statistics returns the statistics for the planner, nil if there are none. Once in statisticsAge a caller loads newer
 // ones, which other nodes may have stored. If that fails, it uses the old ones. They may lack any table: see StatisticsFor.
 func (d *Database) Statistics(ctx context.Context) *catalog.AllStatistics {
 	d.refreshStatistics(ctx, 0)
-	return atomicptr.Load(&d.latestStatistics)
+	return d.latestStatistics.Load()
 }
 
 // refreshStatistics loads newer statistics if they are due within some time.
 func (d *Database) refreshStatistics(ctx context.Context, within time.Duration) {
 	now, due := d.runner.Client.ClusterTime().UnixNano(), d.statisticsDue.Load()
 	if now+int64(within) >= due && d.statisticsDue.CompareAndSwap(due, now+int64(statisticsAge)) {
-		isFirst := atomicptr.Load(&d.latestStatistics) == nil
+		isFirst := d.latestStatistics.Load() == nil
 		d.loadStatistics(ctx, txn.TxOptions{Followers: true, Background: true}, nil, false)
 		// A follower's snapshot may be older than a database that was just restored with its statistics.
-		if loaded := atomicptr.Load(&d.latestStatistics); isFirst && loaded != nil && loaded.Epoch == 0 && d.root != catalog.First {
+		if loaded := d.latestStatistics.Load(); isFirst && loaded != nil && loaded.Epoch == 0 && d.root != catalog.First {
 			d.loadStatistics(ctx, txn.TxOptions{ReadOnly: true, Background: true}, nil, false)
 		}
 	}
@@ -46,7 +45,7 @@ func (d *Database) refreshStatistics(ctx context.Context, within time.Duration) 
 // CatchUpStatistics loads the statistics if another node has a later epoch, so that its work gets the same plans here. Only the first
 // caller with an epoch does.
 func (d *Database) CatchUpStatistics(ctx context.Context, epoch uint64) {
-	known, asked := atomicptr.Load(&d.latestStatistics), d.askedStatistics.Load()
+	known, asked := d.latestStatistics.Load(), d.askedStatistics.Load()
 	if (known == nil || known.Epoch < epoch) && asked < epoch && d.askedStatistics.CompareAndSwap(asked, epoch) {
 		d.loadStatistics(ctx, txn.TxOptions{ReadOnly: true}, nil, false)
 	}
@@ -83,7 +82,7 @@ func (d *Database) AnalyzedRows(ctx context.Context, t *catalog.Table) int64 {
 
 // RowCounts returns statistics of all tables, of which only the numbers of rows may be used. They are nil if the node has read none.
 func (d *Database) RowCounts(ctx context.Context) *catalog.AllStatistics {
-	if known := atomicptr.Load(&d.latestStatistics); known == nil || !known.Partial {
+	if known := d.latestStatistics.Load(); known == nil || !known.Partial {
 		return known
 	}
 	return d.completeStatistics(ctx, nil, true)
@@ -92,7 +91,7 @@ func (d *Database) RowCounts(ctx context.Context) *catalog.AllStatistics {
 // completeStatistics reads the statistics of some tables, or of all. It asks the leaseholder only if the node's replica is behind. After a
 // failure, statements plan without them for statisticsAge, rather than wait again.
 func (d *Database) completeStatistics(ctx context.Context, tables []*catalog.Table, all bool) *catalog.AllStatistics {
-	known := atomicptr.Load(&d.latestStatistics)
+	known := d.latestStatistics.Load()
 	for _, o := range []txn.TxOptions{{Followers: true, Background: true}, {ReadOnly: true, Background: true}} {
 		now := d.runner.Client.ClusterTime()
 		isComplete := !known.Partial || (!all && !slices.ContainsFunc(tables, known.Lacks))
@@ -114,7 +113,7 @@ func (d *Database) loadStatistics(ctx context.Context, o txn.TxOptions, wanted [
 	defer cancel()
 	var next *catalog.AllStatistics
 	err := d.runner.Client.Run(ctx, o, func(tx *txn.Tx) (err error) {
-		next, err = d.Root().UpdateStatistics(ctx, tx, atomicptr.Load(&d.latestStatistics), wanted, all)
+		next, err = d.Root().UpdateStatistics(ctx, tx, d.latestStatistics.Load(), wanted, all)
 		return err
 	})
 	if err != nil {
@@ -128,13 +127,13 @@ func (d *Database) loadStatistics(ctx context.Context, o txn.TxOptions, wanted [
 func (d *Database) AdoptStatistics(c *catalog.AllStatistics) *catalog.AllStatistics {
 	alone, divided := d.runner.IsSingleNode(), d.runner.DividedGroups()
 	for {
-		old := atomicptr.Load(&d.latestStatistics)
+		old := d.latestStatistics.Load()
 		next := laterStatistics(old, c)
 		if next == old && old.Alone == alone && maps.EqualFunc(old.Divided, divided, slices.Equal) {
 			return old
 		}
 		adopted := &catalog.AllStatistics{Epoch: next.Epoch, Tables: next.Tables, Partial: next.Partial, Alone: alone, Divided: divided}
-		if atomicptr.CompareAndSwap(&d.latestStatistics, old, adopted) {
+		if d.latestStatistics.CompareAndSwap(old, adopted) {
 			return adopted
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
@@ -12,13 +11,13 @@ import (
 
 // ExtendLease extends the current schema lease. It returns false if there is none.
 func (d *Database) ExtendLease(extension time.Duration) bool {
-	l := atomicptr.Load(&d.leases.latest)
+	l := d.leases.latest.Load()
 	if l == nil {
 		return false
 	}
 	next := *l
 	next.until = next.until.Add(extension)
-	atomicptr.Store(&d.leases.latest, &next)
+	d.leases.latest.Store(&next)
 	return true
 }
 

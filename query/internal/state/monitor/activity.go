@@ -14,7 +14,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/state/advisory"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/state/settings"
@@ -74,7 +73,7 @@ func (sessions *Sessions) NextBackend() uint32 {
 func (sessions *Sessions) list() []*Activity {
 	sessions.mu.Lock()
 	defer sessions.mu.Unlock()
-	return sorting.Collect(maps.Keys(sessions.members), func(x, y *Activity) int { return cmp.Compare(x.client.Backend, y.client.Backend) })
+	return slices.SortedStableFunc(maps.Keys(sessions.members), func(x, y *Activity) int { return cmp.Compare(x.client.Backend, y.client.Backend) })
 }
 
 // ActivityRows returns the rows of pg_stat_activity. The statements of other roles are hidden as in PostgreSQL.

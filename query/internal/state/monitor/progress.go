@@ -5,7 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/system"
 )
 
@@ -14,11 +13,11 @@ import (
 type Progress struct {
 	Info        system.Progress // without the counters below
 	Rows, Bytes atomic.Int64
-	phase       atomicptr.Pointer[string]
+	phase       atomic.Pointer[string]
 }
 
 // SetPhase sets the phase of an index build.
-func (p *Progress) SetPhase(phase string) { atomicptr.Store(&p.phase, &phase) }
+func (p *Progress) SetPhase(phase string) { p.phase.Store(&phase) }
 
 // The phases of CREATE INDEX, as PostgreSQL names them.
 const (
@@ -54,7 +53,7 @@ func (p *ProgressList) Snapshot() []system.Progress {
 	for i, progress := range p.list {
 		list[i] = progress.Info
 		list[i].Rows, list[i].Bytes = progress.Rows.Load(), progress.Bytes.Load()
-		if phase := atomicptr.Load(&progress.phase); phase != nil {
+		if phase := progress.phase.Load(); phase != nil {
 			list[i].Phase = *phase
 		}
 	}

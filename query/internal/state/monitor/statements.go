@@ -12,7 +12,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -209,7 +208,7 @@ func (c *Statements) evict() {
 	for key, entry := range c.byKey {
 		all = append(all, ranked{key, entry.callCount()})
 	}
-	sorting.Func(all, func(a, b ranked) int { return cmp.Compare(a.calls, b.calls) })
+	slices.SortFunc(all, func(a, b ranked) int { return cmp.Compare(a.calls, b.calls) })
 	for _, rare := range all[:len(all)/20] {
 		entry := c.byKey[rare.key]
 		c.unlist(entry)

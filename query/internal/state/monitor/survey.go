@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/state/advisory"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/txn"
@@ -138,7 +137,7 @@ func (sessions *Sessions) Survey(ctx context.Context) (_ *Survey, err error) {
 			a.SQL, a.Awaits = guests[a.Session].SQL, guests[a.Session].Awaits
 		}
 	}
-	sorting.Stable(survey.sessions, func(a, b sessionState) int { return cmp.Compare(a.Backend, b.Backend) })
+	slices.SortStableFunc(survey.sessions, func(a, b sessionState) int { return cmp.Compare(a.Backend, b.Backend) })
 	return survey, err
 }
 

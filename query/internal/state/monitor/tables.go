@@ -10,7 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -257,7 +256,7 @@ func (c *DatabaseCounters) NoteAnalyzed(t *catalog.Table, seen Changes, automati
 
 // storedTables returns the tables of a schema that have rows, in the order of their IDs.
 func storedTables(schema *catalog.Schema) []*catalog.Table {
-	tables := sorting.Collect(schema.AllTables(), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
+	tables := slices.SortedStableFunc(schema.AllTables(), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
 	return slices.DeleteFunc(tables, (*catalog.Table).IsView)
 }
 

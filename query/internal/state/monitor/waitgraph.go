@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -61,7 +60,7 @@ func (survey *Survey) BlockingBackends(pid uint32) (list []value.Value) {
 	for _, session := range survey.blockers()[a.Session] {
 		pids = append(pids, backends[session])
 	}
-	sorting.Ordered(pids)
+	slices.Sort(pids)
 	for _, pid := range slices.Compact(pids) {
 		list = append(list, value.NewInt(value.Int4, int64(int32(pid))))
 	}

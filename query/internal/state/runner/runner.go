@@ -8,7 +8,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/exec"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -45,7 +44,7 @@ type Runner struct {
 	removals        removalWatch
 	// covered is the last meta.State.Placed for which EnsureShards had nothing to do, 0 if there is none.
 	covered atomic.Uint64
-	members atomicptr.Pointer[clusterSize] // the result for the latest state of the cluster
+	members atomic.Pointer[clusterSize] // the result for the latest state of the cluster
 }
 
 // NoteCatalogShard records that the catalog was read, so that Run need not check whether its shard exists.
@@ -71,10 +70,10 @@ type clusterSize struct {
 // in this process.
 func (r *Runner) IsSingleNode() bool {
 	s, _ := r.Node.View()
-	m := atomicptr.Load(&r.members)
+	m := r.members.Load()
 	if m == nil || m.state != s {
 		m = &clusterSize{s, len(s.Nodes()) == 1}
-		atomicptr.Store(&r.members, m)
+		r.members.Store(m)
 	}
 	return m.singleNode
 }

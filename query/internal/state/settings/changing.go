@@ -3,9 +3,9 @@ package settings
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/query/function"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/system"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -86,7 +86,7 @@ func inCurrentStyle(e *plan.Expr) *plan.Expr {
 // A styledOperator is an expression whose arguments are the columns 0, 1 and so on. The column after them has the start of the transaction.
 type styledOperator struct {
 	operator plan.Expr
-	last     atomicptr.Pointer[styledExpr] // sessions share the plan
+	last     atomic.Pointer[styledExpr] // sessions share the plan
 }
 
 // A styledExpr is a styledOperator that is rewritten for some values of the styleSettings.
@@ -102,10 +102,10 @@ func (o *styledOperator) evaluate(ctx context.Context, args []value.Value) (valu
 	for i, v := range settings {
 		style[i] = v.Text()
 	}
-	last := atomicptr.Load(&o.last)
+	last := o.last.Load()
 	if last == nil || last.style != style {
 		last = &styledExpr{style, o.rewrite(style)}
-		atomicptr.Store(&o.last, last)
+		o.last.Store(last)
 	}
 	columns := make(map[plan.ID]value.Value, len(operands))
 	for i, v := range operands {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -74,7 +73,7 @@ func FromIn(err error, schema *catalog.Schema) error {
 // the connection, and drivers with a list of hosts try the next one. 08006 would say that the
 // connection is broken, which it is not.
 func errUnavailable(m *cluster.UnavailableError) error {
-	missing := sorting.Collect(slices.Values(m.Missing), func(a, b cluster.MissingNode) int { return cmp.Compare(a.ID, b.ID) })
+	missing := slices.SortedStableFunc(slices.Values(m.Missing), func(a, b cluster.MissingNode) int { return cmp.Compare(a.ID, b.ID) })
 	names := make([]string, len(missing))
 	for i, n := range missing {
 		names[i] = fmt.Sprintf("%d (%s)", n.ID, n.Address)

@@ -3,11 +3,11 @@ package syntax
 import (
 	"cmp"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/syncmap"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -27,7 +27,7 @@ func ParseOne(sql string) (*pgquery.Node, error) {
 }
 
 // parsedStatements caches the parse trees of short statements without a plan, such as BEGIN and COMMIT.
-var parsedStatements syncmap.Map
+var parsedStatements sync.Map
 
 // maxParsedBytes bounds the length of such a statement, maxParsed their number.
 const maxParsedBytes, maxParsed = 16, 64

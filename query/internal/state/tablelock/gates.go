@@ -6,10 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
+	"sync/atomic"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -28,7 +28,7 @@ type gate struct {
 // Gates are the gates of one database, as far as a node knows. They are safe for concurrent use.
 type Gates struct {
 	mu    sync.Mutex // guards changes of state
-	state atomicptr.Pointer[gateState]
+	state atomic.Pointer[gateState]
 }
 
 // A gateState is immutable.
@@ -49,7 +49,7 @@ func (g *Gates) change(fn func(s *gateState)) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	s := gateState{gates: map[string]gate{}, changed: map[string]hlc.Timestamp{}}
-	if old := atomicptr.Load(&g.state); old != nil {
+	if old := g.state.Load(); old != nil {
 		s = *old
 		s.gates, s.changed = maps.Clone(old.gates), maps.Clone(old.changed)
 	}
@@ -60,13 +60,13 @@ func (g *Gates) change(fn func(s *gateState)) {
 			s.modes[l.Key] = s.modes[l.Key].Join(l.Mode)
 		}
 	}
-	atomicptr.Store(&g.state, &s)
+	g.state.Store(&s)
 }
 
 // noteChange records that a table may have changed up to a timestamp.
 func (s *gateState) noteChange(key string, at hlc.Timestamp) {
 	if len(s.changed) >= maxChanged { // the older half goes
-		s.forgotten = sorting.Collect(maps.Values(s.changed), cmp.Compare)[maxChanged/2]
+		s.forgotten = slices.SortedStableFunc(maps.Values(s.changed), cmp.Compare)[maxChanged/2]
 		maps.DeleteFunc(s.changed, func(_ string, at hlc.Timestamp) bool { return at <= s.forgotten })
 	}
 	s.changed[key], s.lastChanged = max(s.changed[key], at), max(s.lastChanged, at)
@@ -88,7 +88,7 @@ func (g *Gates) NoteChange(key string, at hlc.Timestamp) {
 // Observe takes over the gates that were read from the catalog at a timestamp. A statement must not use a schema before the gates that were
 // read with it.
 func (g *Gates) Observe(rows []txn.Row, at hlc.Timestamp) error {
-	if s := atomicptr.Load(&g.state); len(rows) == 0 && (s == nil || len(s.gates) == 0) {
+	if s := g.state.Load(); len(rows) == 0 && (s == nil || len(s.gates) == 0) {
 		return nil
 	}
 	stored := make(map[string]gate, len(rows))
@@ -116,13 +116,13 @@ func (g *Gates) Observe(rows []txn.Row, at hlc.Timestamp) error {
 
 // Blocks reports whether a gate makes a weak lock go to its shard.
 func (g *Gates) Blocks(l txn.ObjectLock) bool {
-	s := atomicptr.Load(&g.state)
+	s := g.state.Load()
 	return s != nil && len(s.modes) > 0 && s.modes[l.Key].Conflicts(l.Mode)
 }
 
 // IsEmpty reports whether there are no gates.
 func (g *Gates) IsEmpty() bool {
-	s := atomicptr.Load(&g.state)
+	s := g.state.Load()
 	return s == nil || len(s.modes) == 0
 }
 
@@ -135,7 +135,7 @@ func (g *Gates) Use(tx *txn.Tx, since hlc.Timestamp, l txn.ObjectLock) (locked, 
 	if !tx.LockLocally(l, g.Blocks) {
 		return false, true
 	}
-	s := atomicptr.Load(&g.state)
+	s := g.state.Load()
 	return true, s != nil && since < s.lastChanged && l.Mode != lock.Read && since < max(s.changed[l.Key], s.forgotten)
 }
 

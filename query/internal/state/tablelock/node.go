@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -73,7 +71,7 @@ const sweepAge = 10 * time.Second
 
 // Sweep removes the gates of a database whose holders have ended without doing so, as when their node has died.
 func (d *Database) Sweep(ctx context.Context) error {
-	s := atomicptr.Load(&d.Gates.state)
+	s := d.Gates.state.Load()
 	if s == nil || len(s.gates) == 0 {
 		return nil
 	}
@@ -87,7 +85,7 @@ func (d *Database) Sweep(ctx context.Context) error {
 			ended = append(ended, key)
 		}
 	}
-	sorting.Ordered(ended)
+	slices.Sort(ended)
 	return d.removeGates(ctx, ended)
 }
 

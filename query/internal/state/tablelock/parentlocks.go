@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"
@@ -27,7 +26,7 @@ const checksTopic runner.Topic[struct{}, bool] = "foreign key checks"
 type ParentLocks struct {
 	runner  *runner.Runner
 	certain atomic.Bool
-	failed  atomicptr.Pointer[time.Time] // when the nodes were last asked in vain
+	failed  atomic.Pointer[time.Time] // when the nodes were last asked in vain
 }
 
 // NewParentLocks returns that of a node, and makes the node answer the others.
@@ -49,7 +48,7 @@ func (p *ParentLocks) ChecksLock(tx *txn.Tx) bool {
 
 // AllChecksLock reports whether all transactions of the cluster lock the rows that they refer to.
 func (p *ParentLocks) AllChecksLock(ctx context.Context) bool {
-	if failed := atomicptr.Load(&p.failed); p.certain.Load() || !p.runner.SupportsFormat(meta.FormatLockModes) || (failed != nil && time.Since(*failed) < time.Second) {
+	if failed := p.failed.Load(); p.certain.Load() || !p.runner.SupportsFormat(meta.FormatLockModes) || (failed != nil && time.Since(*failed) < time.Second) {
 		return p.certain.Load()
 	}
 	view, _ := p.runner.Node.View()
@@ -57,7 +56,7 @@ func (p *ParentLocks) AllChecksLock(ctx context.Context) bool {
 	if err == nil && len(silent) == 0 && !slices.Contains(locks, false) {
 		p.certain.Store(true)
 	} else {
-		atomicptr.Store(&p.failed, new(time.Now()))
+		p.failed.Store(new(time.Now()))
 	}
 	return p.certain.Load()
 }

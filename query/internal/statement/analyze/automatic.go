@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/state/catalogcache"
 	"github.com/phantomdb/phantomdb/query/internal/state/monitor"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
@@ -179,7 +178,7 @@ func dueTables(
 	for _, oid := range dropped {
 		counters.Forget(oid)
 	}
-	sorting.Func(due, func(a, b *catalog.Table) int {
+	slices.SortFunc(due, func(a, b *catalog.Table) int {
 		return cmp.Or(uses[system.TableOID(a)].AnalyzedAt.Compare(uses[system.TableOID(b)].AnalyzedAt), cmp.Compare(a.ID, b.ID))
 	})
 	return due, nil

@@ -4,10 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/atomicptr"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
@@ -56,7 +55,7 @@ type ParentKey func(s *catalog.Schema, k catalog.Referrer, row []value.Value) (k
 type Checker struct {
 	r         *runner.Runner
 	parentKey ParentKey
-	last      atomicptr.Pointer[loadedSchema] // spares most steps the reading of the catalog
+	last      atomic.Pointer[loadedSchema] // spares most steps the reading of the catalog
 }
 
 type loadedSchema struct {
@@ -91,19 +90,19 @@ func databases(ctx context.Context, tx *txn.Tx) (list []*catalog.Database, err e
 	for _, db := range d.Databases {
 		list = append(list, db)
 	}
-	sorting.Func(list, func(a, b *catalog.Database) int { return int(a.ID) - int(b.ID) })
+	slices.SortFunc(list, func(a, b *catalog.Database) int { return int(a.ID) - int(b.ID) })
 	return list, nil
 }
 
 func (c *Checker) schemaOf(ctx context.Context, tx *txn.Tx, db *catalog.Database) (*catalog.Schema, error) {
 	s, err := db.Root().Load(ctx, tx, func(version uint64) *catalog.Schema {
-		if last := atomicptr.Load(&c.last); last != nil && last.database == db.ID && last.schema.Version == version {
+		if last := c.last.Load(); last != nil && last.database == db.ID && last.schema.Version == version {
 			return last.schema
 		}
 		return nil
 	})
 	if err == nil {
-		atomicptr.Store(&c.last, &loadedSchema{db.ID, s})
+		c.last.Store(&loadedSchema{db.ID, s})
 	}
 	return s, err
 }

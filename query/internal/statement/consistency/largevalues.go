@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -104,6 +103,6 @@ func pieceKeys(rowKey string, references rowwriter.LargeValues) (keys []string) 
 			keys = append(keys, catalog.PieceKey(rowKey, &l, i))
 		}
 	}
-	sorting.Ordered(keys)
+	slices.Sort(keys)
 	return keys
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,7 +13,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
 	"github.com/phantomdb/phantomdb/txn"
@@ -98,7 +98,7 @@ func (c *Checker) askReplicas(ctx context.Context, q digestRequest) (map[txn.Nod
 			digests[m.Node] = digest{Node: m.Node, Problem: "it does not answer, or runs 0.3.0 or earlier"}
 		}
 	}
-	answers, _, err := digestTopic.Ask(ctx, c.r, sorting.Keys(digests), digestPatience, q)
+	answers, _, err := digestTopic.Ask(ctx, c.r, slices.Sorted(maps.Keys(digests)), digestPatience, q)
 	for _, a := range answers {
 		digests[a.Node] = a
 	}
@@ -160,7 +160,7 @@ func (c *Checker) readReplica(ctx context.Context, q digestRequest, d *digest) e
 // describeDifference adds a finding for each node that has not answered, or whose rows are not those of most replicas.
 func (c *Checker) describeDifference(ctx context.Context, tx *txn.Tx, shard meta.ShardID, digests map[txn.NodeID]digest, r *Result) error {
 	sums, answered := map[string]map[txn.NodeID]uint64{}, []txn.NodeID(nil) // a missing row has the sum 0
-	for _, node := range sorting.Keys(digests) {
+	for _, node := range slices.Sorted(maps.Keys(digests)) {
 		if problem := digests[node].Problem; problem != "" {
 			r.Findings = append(r.Findings, Finding{Object: fmt.Sprintf("node %d", node), Problem: "its replicas were not all compared", Example: problem})
 			continue
@@ -174,7 +174,7 @@ func (c *Checker) describeDifference(ctx context.Context, tx *txn.Tx, shard meta
 		}
 	}
 	var err error
-	for _, key := range sorting.Keys(sums) {
+	for _, key := range slices.Sorted(maps.Keys(sums)) {
 		for _, node := range answered {
 			differs := func(other txn.NodeID) bool { return sums[key][other] != sums[key][node] }
 			if same := slices.DeleteFunc(slices.Clone(answered), differs); 2*len(same) <= len(answered) {

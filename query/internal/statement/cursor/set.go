@@ -2,12 +2,13 @@ package cursor
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/exec"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -45,7 +46,7 @@ func (s *Set) CompleteHeld(ctx context.Context) error {
 			held = append(held, c)
 		}
 	}
-	sorting.Func(held, func(a, b *Cursor) int { return int(a.mark - b.mark) })
+	slices.SortFunc(held, func(a, b *Cursor) int { return int(a.mark - b.mark) })
 	for _, c := range held {
 		if err := c.Rows.Complete(ctx); err != nil {
 			return err
@@ -63,7 +64,7 @@ func (s *Set) Commit() {
 
 // CatalogRows returns the rows of pg_cursors.
 func (s *Set) CatalogRows() (rows [][]value.Value) {
-	for _, name := range sorting.Keys(s.byName) {
+	for _, name := range slices.Sorted(maps.Keys(s.byName)) {
 		c := s.byName[name]
 		rows = append(rows, []value.Value{
 			value.NewText(name), value.NewText(c.sql), value.NewBool(c.hold), value.NewBool(false), value.NewBool(c.scrolls), value.NewTimestamp(c.since.UTC().UnixMicro()),

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -123,5 +123,5 @@ func (ch *Change) catalogChange(ctx context.Context) func(tx *txn.Tx, schema *ca
 
 // sortedTables returns the tables and views of a schema in the order of their IDs.
 func sortedTables(s *catalog.Schema) []*catalog.Table {
-	return sorting.Collect(s.AllTables(), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
+	return slices.SortedStableFunc(s.AllTables(), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
 }

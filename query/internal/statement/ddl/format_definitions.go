@@ -2,12 +2,13 @@ package ddl
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -36,7 +37,7 @@ func (ch *Change) requireDefinitionFormat(ctx context.Context, tx *txn.Tx, befor
 			return errLaterPart(what, describeSQL(after, p))
 		}
 	}
-	for _, key := range sorting.Keys(after.Functions) {
+	for _, key := range slices.Sorted(maps.Keys(after.Functions)) {
 		f, old := after.Functions[key], before.Functions[key]
 		if old != nil && old.Body == f.Body {
 			continue

@@ -3,6 +3,7 @@ package ddl
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,7 +13,6 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/routine"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -214,7 +214,7 @@ func (ch *Change) dropFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog.Fu
 func (ch *Change) dropFunctionsOfRowType(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, r *dropSet) (_ *catalog.Schema, err error) {
 	functions, oid := schema.Functions, system.RowType(t).OID
 	isRowOfTable := func(v value.Type) bool { return v.OID == oid }
-	for _, key := range sorting.Keys(functions) {
+	for _, key := range slices.Sorted(maps.Keys(functions)) {
 		f := functions[key]
 		if !isRowOfTable(f.Result) && !slices.ContainsFunc(slices.Concat(f.Args, f.Outputs, f.States), func(p catalog.Argument) bool { return isRowOfTable(p.Type) }) {
 			continue
@@ -332,6 +332,6 @@ func functionsOf(schema *catalog.Schema, namespaces []*catalog.Namespace) (list 
 			list = append(list, f)
 		}
 	}
-	sorting.Func(list, func(a, b *catalog.Function) int { return int(a.Number) - int(b.Number) })
+	slices.SortFunc(list, func(a, b *catalog.Function) int { return int(a.Number) - int(b.Number) })
 	return list
 }

@@ -2,13 +2,13 @@ package ddl
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
 	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
@@ -130,7 +130,7 @@ func (g *grant) grantor(o acl.Object, privileges catalog.Privileges) (uint32, ca
 		return o.Access.OwnerID(), o.Kind.All()
 	}
 	grantor, best := g.authority.ID(), o.GrantOptions(g.authority.ID())
-	for _, oid := range sorting.Keys(g.authority.Has) {
+	for _, oid := range slices.Sorted(maps.Keys(g.authority.Has)) {
 		if p := o.GrantOptions(oid); len((p & privileges).Each()) > len((best & privileges).Each()) {
 			grantor, best = oid, p
 		}
@@ -223,7 +223,7 @@ func (g *grant) applyToTable(t *catalog.Table) (access *catalog.Access, err erro
 		}
 	}
 	columns := map[int]catalog.Privileges{}
-	for _, name := range sorting.Keys(g.columns) {
+	for _, name := range slices.Sorted(maps.Keys(g.columns)) {
 		i := t.Column(name)
 		if i < 0 || t.Columns[i].Hidden {
 			return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", name, t.Name)
@@ -239,7 +239,7 @@ func (g *grant) applyToTable(t *catalog.Table) (access *catalog.Access, err erro
 			columns[place] |= privileges & catalog.ColumnObject.All()
 		}
 	}
-	for _, place := range sorting.Keys(columns) {
+	for _, place := range slices.Sorted(maps.Keys(columns)) {
 		if columns[place] == 0 {
 			continue
 		}

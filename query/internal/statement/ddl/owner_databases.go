@@ -2,9 +2,10 @@ package ddl
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -17,7 +18,7 @@ func (ch *Change) changeOwnedDatabases(ctx context.Context) error {
 		return err
 	}
 	return ch.Cluster.ChangeDirectory(ctx, func(tx *txn.Tx, dir *catalog.Directory) (next *catalog.Directory, err error) {
-		for _, name := range sorting.Keys(dir.Databases) {
+		for _, name := range slices.Sorted(maps.Keys(dir.Databases)) {
 			old := dir.Databases[name]
 			db := *old
 			if db.Access = accessAfterOwned(old.Access, from, newOwner); db.Access == old.Access {

@@ -9,7 +9,6 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -46,7 +45,7 @@ func readersOf(schema *catalog.Schema, relation string, column int) (list []cata
 			add(p)
 		}
 	}
-	sorting.Stable(list, func(a, b catalog.StoredSQL) int { return cmp.Compare(creationOrder(a), creationOrder(b)) })
+	slices.SortStableFunc(list, func(a, b catalog.StoredSQL) int { return cmp.Compare(creationOrder(a), creationOrder(b)) })
 	return list
 }
 
@@ -118,7 +117,7 @@ func (ch *Change) dropViewsOfColumns(ctx context.Context, tx *txn.Tx, schema *ca
 	// As in PostgreSQL, the drops run in the order of their subcommands, and before the changes of types.
 	cmds, name := ch.node.GetAlterTableStmt().GetCmds(), old.QualifiedName()
 	cmdOf := func(column int) int { return dropColumnCommand(cmds, old.Columns[column].Name) }
-	sorting.Stable(dropped, func(a, b int) int { return cmdOf(a) - cmdOf(b) })
+	slices.SortStableFunc(dropped, func(a, b int) int { return cmdOf(a) - cmdOf(b) })
 	r := newDropSet(ctx, false)
 	for _, i := range dropped {
 		at := cmdOf(i)
@@ -344,7 +343,7 @@ func verifyBodies(before, after *catalog.Schema, test func(sql string) bool) (br
 	for _, f := range before.Functions {
 		earlier[f.Number] = f
 	}
-	for _, key := range sorting.Keys(after.Functions) {
+	for _, key := range slices.Sorted(maps.Keys(after.Functions)) {
 		f := after.Functions[key]
 		old, ok := standardBodyOf(earlier[f.Number])
 		if !ok || !test(old.Text) {

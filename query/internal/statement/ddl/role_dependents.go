@@ -2,12 +2,12 @@ package ddl
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
 	"github.com/phantomdb/phantomdb/query/internal/state/catalogcache"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -41,7 +41,7 @@ func (c *roleChange) refuseDependentsIn(ctx context.Context, dir *catalog.Direct
 			list = append(list, "privileges for "+o.Kind.Name()+" "+o.Name+location)
 		}
 	}
-	for _, name := range sorting.Keys(dir.Databases) {
+	for _, name := range slices.Sorted(maps.Keys(dir.Databases)) {
 		db := dir.Databases[name]
 		add(acl.DatabaseObject(db), "")
 		schema, err := c.schemaOf(ctx, db.Root())
@@ -63,7 +63,7 @@ func (c *roleChange) refuseDependentsIn(ctx context.Context, dir *catalog.Direct
 		for _, q := range sequenceNames(schema) {
 			add(acl.SequenceObject(schema.Sequence(q)), location)
 		}
-		for _, f := range sorting.Keys(schema.Functions) {
+		for _, f := range slices.Sorted(maps.Keys(schema.Functions)) {
 			add(acl.FunctionObject(schema.Functions[f]), location)
 		}
 		for _, e := range schema.AllExtensions() {
@@ -74,7 +74,7 @@ func (c *roleChange) refuseDependentsIn(ctx context.Context, dir *catalog.Direct
 		for _, t := range schema.AllTypes() {
 			add(acl.TypeObject(t), location)
 		}
-		for _, n := range sorting.Keys(schema.Namespaces) {
+		for _, n := range slices.Sorted(maps.Keys(schema.Namespaces)) {
 			add(acl.NamespaceObject(schema.Namespaces[n]), location)
 		}
 		for _, d := range schema.Defaults {

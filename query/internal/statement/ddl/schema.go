@@ -10,7 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
@@ -129,10 +128,10 @@ func (ch *Change) alterSchemaIn(ctx context.Context, tx *txn.Tx, schema *catalog
 func relationsOf(schema *catalog.Schema, name string) (tables []*catalog.Table, sequences []*catalog.Sequence) {
 	term := schemaindex.Namespace.Text(name)
 	tables, sequences = slices.Collect(schema.TablesWith(term)), slices.Collect(schema.SequencesWith(term))
-	sorting.Func(tables, func(a, b *catalog.Table) int {
+	slices.SortFunc(tables, func(a, b *catalog.Table) int {
 		return cmp.Compare(system.PlaceOf(a, 0).Table, system.PlaceOf(b, 0).Table)
 	})
-	sorting.Func(sequences, func(a, b *catalog.Sequence) int { return cmp.Compare(system.SequenceOID(a), system.SequenceOID(b)) })
+	slices.SortFunc(sequences, func(a, b *catalog.Sequence) int { return cmp.Compare(system.SequenceOID(a), system.SequenceOID(b)) })
 	return tables, sequences
 }
 

@@ -2,12 +2,12 @@ package ddl
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/state/settings"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
@@ -26,7 +26,7 @@ func (ch *Change) createSchemaElements(ctx context.Context, name string, owner u
 			r.Schemaname = name
 		}
 	}
-	sorting.Stable(list, func(a, b *pgquery.Node) int {
+	slices.SortStableFunc(list, func(a, b *pgquery.Node) int {
 		x, _ := schemaElement(a)
 		y, _ := schemaElement(b)
 		return x - y

@@ -10,7 +10,6 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
@@ -33,7 +32,7 @@ func sequenceNames(s *catalog.Schema) (names []string) {
 	for q := range s.AllSequences() {
 		names = append(names, q.QualifiedName())
 	}
-	sorting.Ordered(names)
+	slices.Sort(names)
 	return names
 }
 

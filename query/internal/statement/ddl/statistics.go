@@ -8,7 +8,6 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -127,7 +126,7 @@ func bindStatistics(t *catalog.Table, s *pgquery.CreateStatsStmt) (o catalog.Sta
 			o.Columns = append(o.Columns, i)
 		}
 	}
-	sorting.Ordered(o.Columns)
+	slices.Sort(o.Columns)
 	if len(o.Columns) < 2 || len(o.Columns) > 8 {
 		return o, sqlstate.New(sqlstate.InvalidObjectDefinition, "extended statistics require 2 to 8 columns")
 	}

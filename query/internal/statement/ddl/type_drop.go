@@ -3,12 +3,12 @@ package ddl
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -46,8 +46,8 @@ func (ch *Change) dropTypes(ctx context.Context, tx *txn.Tx, schema *catalog.Sch
 // types before the functions, as each can need those that follow. It sorts both lists.
 func (ch *Change) dropTypesAndFunctions(tx *txn.Tx, schema *catalog.Schema, types []*catalog.Type, functions []*catalog.Function, r *dropSet) (_ *catalog.Schema, err error) {
 	r.add(types, functions)
-	sorting.Func(types, func(a, b *catalog.Type) int { return cmp.Compare(b.Number, a.Number) })
-	sorting.Func(functions, func(a, b *catalog.Function) int { return cmp.Compare(b.Number, a.Number) })
+	slices.SortFunc(types, func(a, b *catalog.Type) int { return cmp.Compare(b.Number, a.Number) })
+	slices.SortFunc(functions, func(a, b *catalog.Function) int { return cmp.Compare(b.Number, a.Number) })
 	for i := 0; err == nil && i < len(types); i++ {
 		schema, err = ch.dropType(tx, schema, types[i], r)
 	}
@@ -91,7 +91,7 @@ func (ch *Change) dependentsOf(tx *txn.Tx, schema *catalog.Schema, typ *catalog.
 			parts = append(parts, catalog.StoredSQL{Domain: d})
 		}
 	}
-	for _, key := range sorting.Keys(schema.Functions) {
+	for _, key := range slices.Sorted(maps.Keys(schema.Functions)) {
 		f := schema.Functions[key]
 		if f.HasType(typ) || slices.ContainsFunc(f.Args, func(a catalog.Argument) bool { return namesType(schema, a.Default, typ) }) || bodyNamesType(schema, f, typ) {
 			parts = append(parts, catalog.StoredSQL{Function: f})

@@ -92,14 +92,14 @@ const maxVariants = 8
 
 // statement returns a statement of the procedure, which it parses unless an earlier call has. An Expr must always have the same form.
 func (f *frame) statement(e *plpgsql.Expr, form sqlForm) (*Statement, error) {
-	stored, _ := parsedOf(f.function).Load(e)
+	stored, _ := f.function.parsed.Load(e)
 	variants, _ := stored.([]*Statement)
 	if i := slices.IndexFunc(variants, f.suits); i >= 0 {
 		return variants[i], nil
 	}
 	q, err := f.parse(e, form)
 	if err == nil {
-		parsedOf(f.function).Store(e, append([]*Statement{q}, variants[:min(len(variants), maxVariants-1)]...))
+		f.function.parsed.Store(e, append([]*Statement{q}, variants[:min(len(variants), maxVariants-1)]...))
 	}
 	return q, err
 }

@@ -25,20 +25,8 @@ type functionBody struct {
 	parameters []catalog.Parameter
 	statements []*plpgsql.Expr // the body of an SQL function
 	scope      string          // distinguishes the plans of its statements if binder.HasScope holds, and is otherwise empty
-	parsed     any             // see parsedOf
+	parsed     sync.Map        // the []*Statement of each *plpgsql.Expr: see frame.statement
 }
-
-func newFunctionBody(f *plpgsql.Function, parameters []catalog.Parameter) *functionBody {
-	both := new(struct { // one allocation, unlike with a syncmap.Map
-		body   functionBody
-		parsed sync.Map
-	})
-	both.body = functionBody{Function: f, parameters: parameters, parsed: &both.parsed}
-	return &both.body
-}
-
-// parsedOf returns the []*Statement of each *plpgsql.Expr of a body: see frame.statement. The field hides the map's type from importers.
-func parsedOf(body *functionBody) *sync.Map { return body.parsed.(*sync.Map) }
 
 // parsedBody returns the body of a function, which the schema caches.
 func parsedBody(schema *catalog.Schema, definition *catalog.Function) (*functionBody, error) {
@@ -60,7 +48,7 @@ func parsedBody(schema *catalog.Schema, definition *catalog.Function) (*function
 
 // parseBody parses the body of a function.
 func parseBody(ctx context.Context, definition *catalog.Function) (body *functionBody, err error) {
-	body = newFunctionBody(nil, definition.Parameters())
+	body = &functionBody{Function: nil, parameters: definition.Parameters()}
 	if definition.Language == "sql" {
 		body.parameters = slices.DeleteFunc(body.parameters, func(p catalog.Parameter) bool { return !p.Mode.IsInput() })
 	}
@@ -150,7 +138,7 @@ func (p Procedure) Call(ctx context.Context, call *function.UserCall, args []val
 
 // RunInline runs the body of a DO statement.
 func RunInline(ctx context.Context, host Host, cache *Cache, body *plpgsql.Function) error {
-	_, err := newFrame(host, cache, newFunctionBody(body, nil)).runBody(ctx)
+	_, err := newFrame(host, cache, &functionBody{Function: body, parameters: nil}).runBody(ctx)
 	return err
 }
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -99,7 +98,7 @@ func latestReplicas(survivors []*survivor) []*replica {
 	for _, id := range uncommitted {
 		delete(latest, id)
 	}
-	return sorting.Collect(maps.Values(latest), func(a, b *replica) int {
+	return slices.SortedStableFunc(maps.Values(latest), func(a, b *replica) int {
 		return cmp.Or(cmp.Compare(b.Generation, a.Generation), cmp.Compare(a.Shard, b.Shard))
 	})
 }
@@ -157,6 +156,6 @@ func claim(list []piece, p piece) []piece {
 		parts = append(parts, rest)
 	}
 	list = append(list, parts...)
-	sorting.Func(list, func(a, b piece) int { return strings.Compare(a.Start, b.Start) })
+	slices.SortFunc(list, func(a, b piece) int { return strings.Compare(a.Start, b.Start) })
 	return list
 }

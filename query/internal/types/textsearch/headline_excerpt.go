@@ -3,8 +3,6 @@ package textsearch
 import (
 	"cmp"
 	"slices"
-
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // An excerpt is an inclusive range of tokens.
@@ -94,7 +92,7 @@ func (h *headline) showFragments() {
 			candidates, first = append(candidates, e), e.last+1
 		}
 	}
-	sorting.Stable(candidates, func(a, b excerpt) int { return cmp.Or(b.matches-a.matches, a.words-b.words) })
+	slices.SortStableFunc(candidates, func(a, b excerpt) int { return cmp.Or(b.matches-a.matches, a.words-b.words) })
 	for _, e := range candidates {
 		overlaps := func(o excerpt) bool { return e.first <= o.last && o.first <= e.last }
 		if len(chosen) < h.maxFragments && h.spend(len(chosen)) && !slices.ContainsFunc(chosen, overlaps) {

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
 )
 
 // Matches implements the operator @@.
@@ -73,7 +72,7 @@ func (q *Query) occurrencesIn(poller *interrupt.Poller, v Vector) occurrences {
 				}
 			}
 		}
-		sorting.Ordered(o.ends)
+		slices.Sort(o.ends)
 		o.ends = slices.Compact(o.ends)
 		return o
 	})

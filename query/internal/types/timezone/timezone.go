@@ -6,14 +6,13 @@ import (
 	_ "embed"
 	"encoding/binary"
 	"io"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/phantomdb/phantomdb/query/internal/base/sorting"
-	"github.com/phantomdb/phantomdb/query/internal/base/syncmap"
 )
 
 //go:embed zones.zip
@@ -75,7 +74,7 @@ func abbreviatedZone(name string, meaning []string) *time.Location {
 }
 
 // loaded has the zones that were used, by name in lower case.
-var loaded syncmap.Map
+var loaded sync.Map
 
 // Find returns a zone by its name, which is that of a place, an abbreviation or a POSIX zone such as UTC+3. Like PostgreSQL
 // it does not distinguish cases. As in POSIX, a positive offset is west of Greenwich. It returns nil if there is no
@@ -101,7 +100,7 @@ var lastPOSIX atomic.Pointer[time.Location]
 
 // All returns the zones of the IANA database, sorted by name.
 func All() (list []*time.Location) {
-	for _, name := range sorting.Keys(files()) {
+	for _, name := range slices.Sorted(maps.Keys(files())) {
 		if z := load(name); z != nil {
 			list = append(list, z)
 		}

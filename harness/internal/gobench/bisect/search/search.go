@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/gate"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // A span is a range of commits whose ends can be measured.
@@ -86,7 +85,7 @@ func (s *search) result(path []string) (*Result, error) {
 		}
 	}
 	for _, list := range [][]Change{r.Steps, r.Left} {
-		sorting.Stable(list, func(a, b Change) int { return cmp.Compare(b.score, a.score) })
+		slices.SortStableFunc(list, func(a, b Change) int { return cmp.Compare(b.score, a.score) })
 	}
 	if verdict == gate.Regress {
 		r.Unexplained = 1

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/table"
 )
 
@@ -102,7 +101,7 @@ func (l *layout) addSamples(samples map[int][]*result, rows []table.Row, column 
 	if err != nil {
 		return err
 	}
-	sorting.Stable(values, func(a, b table.Value) int { return a.Row.At.Compare(b.Row.At) })
+	slices.SortStableFunc(values, func(a, b table.Value) int { return a.Row.At.Compare(b.Row.At) })
 	for i, unit := range l.unitsOf(values, column) {
 		v, metric := values[i], rows[0].Cell(l.metric)
 		if column != l.Find("value") {

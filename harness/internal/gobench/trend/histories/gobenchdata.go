@@ -2,11 +2,11 @@ package histories
 
 import (
 	"encoding/json"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // A gobenchdataRun is a run in the format of gobenchdata.
@@ -92,7 +92,7 @@ func (r *gobenchdataRun) results() (list []*result) {
 			if b.Mem.MBPerSec > 0 {
 				x.values = append(x.values, value{"MB/s", b.Mem.MBPerSec})
 			}
-			for _, unit := range sorting.Keys(b.Custom) {
+			for _, unit := range slices.Sorted(maps.Keys(b.Custom)) {
 				x.values = append(x.values, value{unitOf(unit), b.Custom[unit]})
 			}
 			if memory {

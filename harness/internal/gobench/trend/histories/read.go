@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sorting"
 )
 
 // A Run has the results of a commit at a time.
@@ -83,11 +82,11 @@ func (h *History) sortRuns() {
 	if n := len(h.Runs); n > 1 && h.Runs[0].Time.After(h.Runs[n-1].Time) {
 		slices.Reverse(h.Runs) // the newest came first
 	}
-	sorting.Stable(h.Runs, func(a, b Run) int { return a.Time.Compare(b.Time) })
+	slices.SortStableFunc(h.Runs, func(a, b Run) int { return a.Time.Compare(b.Time) })
 	for i := 1; i < len(h.Runs); i++ {
 		if earliest := h.Runs[i-1].Time.Add(time.Second); h.Runs[i].Time.Before(earliest) {
 			h.Runs[i].Time = earliest
 		}
 	}
-	sorting.Stable(h.Problems, func(a, b *benchtext.Error) int { return cmp.Compare(a.Line, b.Line) })
+	slices.SortStableFunc(h.Problems, func(a, b *benchtext.Error) int { return cmp.Compare(a.Line, b.Line) })
 }
