@@ -113,10 +113,6 @@ linters:
       - path: txn/mvcc/block(_test)?\.go
         text: "SA1019: .*s2\\.Encode"
         linters: [staticcheck]
-      # Released functions keep their tests.
-      - path: harness/internal/unittests/plan_test\.go
-        text: "SA1019:"
-        linters: [staticcheck]
       # A test that wants an error checks it; the rest it may drop in a defer.
       - path: _test\.go
         linters: [errcheck]

@@ -2,12 +2,10 @@ package plan
 
 import (
 	"fmt"
-	"math"
 	"strings"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchtext"
-	"github.com/phantomdb/phantomdb/harness/internal/slo"
 	"github.com/phantomdb/phantomdb/harness/results"
 )
 
@@ -107,13 +105,3 @@ func (c *Capacity) LowerBound() float64 {
 
 // Headroom returns the share of the capacity that a load leaves free. It is negative if the load is too high.
 func (c *Capacity) Headroom(load float64) float64 { return 1 - load/c.LowerBound() }
-
-// Nodes returns how many machines a load needs if one of them can fail. The capacity is that of the given
-// number of machines, and each may use at most share of its own, in (0, 1]. It allows for an uneven load by
-// dividing the capacity by 1 + Uneven. The result is at least 3.
-//
-// Deprecated: It assumes that capacity grows in proportion to the nodes. phantom plan takes that from a measured curve.
-func (c *Capacity) Nodes(load float64, machines int, share float64) int {
-	each := c.LowerBound() / float64(machines) * share / (1 + c.Uneven)
-	return max(slo.MinNodes, int(math.Ceil(load/each-1e-9))+1)
-}

@@ -205,15 +205,17 @@ func legacyElementAt(a args) (value.Value, error) {
 	return value.Value{}, err
 }
 
+const maxLegacySeries = 1_664
+
 // seriesStep takes the arguments from, to and n. It returns from+n, or null if that exceeds to. It fails for a series
-// of more than MaxSeries numbers.
+// of more than maxLegacySeries numbers.
 func seriesStep(a args) (value.Value, error) {
 	from, to, n := a[0].Int(), a[1].Int(), a[2].Int()
 	switch {
 	case from > to || n > to-from:
 		return value.Value{}, nil
-	case to-from < 0 || to-from >= MaxSeries:
-		return value.Value{}, sqlstate.New(sqlstate.FeatureNotSupported, "a series of more than %d numbers is not supported", MaxSeries)
+	case to-from < 0 || to-from >= maxLegacySeries:
+		return value.Value{}, sqlstate.New(sqlstate.FeatureNotSupported, "a series of more than %d numbers is not supported", maxLegacySeries)
 	}
 	return value.NewInt(value.Int8, from+n), nil
 }

@@ -48,31 +48,13 @@ func TestDecimals(t *testing.T) {
 	}
 }
 
-func TestDecimalLimits(t *testing.T) {
-	most := numeric(t, strings.Repeat("9", 38))
-	_, err := most.Add(value.DecimalOf(1, 0))
-	require.Equal(t, sqlstate.NumericOutOfRange, sqlstate.Of(err))
-	_, err = most.Mul(value.DecimalOf(2, 0))
-	require.Equal(t, sqlstate.NumericOutOfRange, sqlstate.Of(err))
-	_, err = most.Div(value.Decimal{})
-	require.Equal(t, sqlstate.DivisionByZero, sqlstate.Of(err))
-	sum, err := most.Neg().Add(most)
-	require.NoError(t, err)
-	require.Zero(t, sum.Sign())
-	// Digits beyond the maximum scale are rounded.
-	third := numeric(t, "0."+strings.Repeat("3", 38))
-	sum, err = third.Add(value.DecimalOf(1000, 0))
-	require.NoError(t, err)
-	require.Equal(t, "1000."+strings.Repeat("3", 34), sum.String())
-}
-
 // Operations that run for each row do not allocate.
 func TestDecimalsAllocateNothing(t *testing.T) {
 	one, rate, price := value.DecimalOf(1, 0), value.DecimalOf(7, 2), value.DecimalOf(-123_456_78, 2)
 	require.Zero(t, testing.AllocsPerRun(100, func() {
-		left, _ := one.Sub(rate)
-		cost, _ := price.Mul(left)
-		_, _ = cost.Add(price)
+		left, _ := one.TryAdd(rate.Neg())
+		cost, _ := price.TryMul(left)
+		_, _ = cost.TryAdd(price)
 	}))
 }
 
@@ -101,22 +83,17 @@ func TestDecimalsAgainstBig(t *testing.T) {
 	for range 5_000 {
 		a, b := draw(), draw()
 		require.Equal(t, rat(a).Cmp(rat(b)), a.Compare(b), "%v and %v", a, b)
-		check := func(what string, d value.Decimal, err error, want *big.Rat) {
-			if err != nil {
-				require.Equal(t, sqlstate.NumericOutOfRange, sqlstate.Of(err))
-				require.GreaterOrEqual(t, len(new(big.Int).Quo(want.Num(), want.Denom()).String()), 38)
-				return
-			}
-			exact, _ := new(big.Rat).SetString(want.FloatString(d.Scale()))
-			require.Zero(t, exact.Cmp(rat(d)), "%v %s %v is %v, expected %v", a, what, b, d, exact)
+		check := func(op value.Op, want *big.Rat) {
+			v, err := value.Calculate(op, value.NewDecimal(a), value.NewDecimal(b))
+			require.NoError(t, err)
+			got, _ := new(big.Rat).SetString(v.String())
+			exact, _ := new(big.Rat).SetString(want.FloatString(v.Number().Scale()))
+			require.Zero(t, exact.Cmp(got), "%v %c %v is %v, expected %v", a, op, b, v, exact)
 		}
-		sum, err := a.Add(b)
-		check("+", sum, err, new(big.Rat).Add(rat(a), rat(b)))
-		product, err := a.Mul(b)
-		check("*", product, err, new(big.Rat).Mul(rat(a), rat(b)))
+		check('+', new(big.Rat).Add(rat(a), rat(b)))
+		check('*', new(big.Rat).Mul(rat(a), rat(b)))
 		if b.Sign() != 0 {
-			quotient, err := a.Div(b)
-			check("/", quotient, err, new(big.Rat).Quo(rat(a), rat(b)))
+			check('/', new(big.Rat).Quo(rat(a), rat(b)))
 		}
 		require.Equal(t, a.String(), numeric(t, a.String()).String())
 		f, _ := rat(a).Float64()

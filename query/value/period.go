@@ -182,13 +182,6 @@ var units, fieldNames = func() (m map[string]unit, fields map[string]string) {
 	return m, fields
 }()
 
-// ParsePeriod parses an interval. last is the unit of numbers that have none, usually "second".
-//
-// Deprecated: use [ParseInterval], which supports all interval fields.
-func ParsePeriod(text, last string) (Period, error) {
-	return ParseInterval(text, IntervalFields{Last: last})
-}
-
 // errSyntax reports a malformed text. The caller, which knows the type, replaces it by a complete message.
 var errSyntax = fmt.Errorf("syntax")
 

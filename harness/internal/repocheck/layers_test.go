@@ -79,7 +79,7 @@ var queryGroups = []queryGroup{
 	{"base", []string{"sqlstate", "internal/libm"}},
 	{"types", []string{"value", "function", "batch", "row", "parse"}},
 	{"schema", []string{"catalog", "system", "mirror"}},
-	{"planner", []string{"exec", "naive", "plan"}},
+	{"planner", []string{"exec", "naive"}},
 	{"state", nil},
 	{"statement", []string{"backup"}},
 	{"query", []string{"."}},

@@ -4,8 +4,7 @@
 //	plan     rewrites the query, chooses the join order and the indexes, and distributes it over shards
 //	pruning  finds the partitions that one execution needs
 //
-// Three public packages belong to this group too: query/exec runs plans, query/naive is its oracle, and query/plan has the released
-// names of binder and plan.
+// Two more packages belong to this group: query/exec runs plans, and query/naive is its oracle.
 //
 // They may import the groups schema, types and base.
 package planner

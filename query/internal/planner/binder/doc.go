@@ -59,8 +59,6 @@
 // Expansion can grow a statement exponentially. Code that copies an expression must call countCopies, and computeOnce if a
 // volatile expression has to be evaluated only once. The functions that take a context stop when it ends.
 //
-// Package query/plan has public aliases of the exported types. An exported field or method of such a type is public too.
-//
 // # Tests
 //
 // The scripts in testdata show what statements bind to, by topic, and need no cluster. TestScripts lists their commands, and

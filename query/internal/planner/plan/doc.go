@@ -43,9 +43,6 @@
 // Nodes of different versions exchange fragments as gob, which identifies an operator by a name such as "*plan.Scan". So this
 // package must keep its name, and package released lists the types and fields that each cluster format knows.
 //
-// Package query/plan has public aliases of most types. An exported field or method of such a type is public too; write a
-// function instead.
-//
 // # Tests
 //
 // The scripts in testdata show plans after each stage; go test -rewrite updates them. The tests of package exec compare the

@@ -40,10 +40,6 @@ type Query struct {
 	// Tells is true if the result depends on the whole schema, because the query reads system relations or calls
 	// functions of the system catalog.
 	Tells bool
-	// Sets is nil.
-	//
-	// Deprecated: set_config is a function of the session like others.
-	Sets []int
 
 	callsStable bool        // the optimized plan has a call that only the session computes, and that is not volatile
 	unpadded    *Query      // see SaveStoredForm; nil: the same as this query

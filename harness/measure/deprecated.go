@@ -1,6 +1,0 @@
-package measure
-
-// Spread is RuntimeHistogram.
-//
-// Deprecated: Use RuntimeHistogram.
-type Spread = RuntimeHistogram

@@ -1,6 +1,0 @@
-package report
-
-// Floor is Subsystem.
-//
-// Deprecated: Use Subsystem.
-type Floor = Subsystem

@@ -1,6 +1,0 @@
-package slt
-
-// Complaint is Mismatch.
-//
-// Deprecated: Use Mismatch.
-type Complaint = Mismatch
