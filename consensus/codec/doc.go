@@ -4,6 +4,4 @@
 // The Append functions append to a slice. A Reader decodes a slice and reports errors once, from
 // End: after malformed input every further value is zero, so that callers need no checks in
 // between.
-//
-// Its tests are in package unittests.
 package codec

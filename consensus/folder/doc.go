@@ -5,6 +5,4 @@
 // so a symbolic link or a relative path bypasses it. Worse, POSIX releases a process's lock on a
 // file when any of its descriptors of that file is closed, so the second user would also end the
 // lock of the first.
-//
-// Its tests are in package unittests.
 package folder

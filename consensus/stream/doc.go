@@ -11,6 +11,4 @@
 // # Concurrency
 //
 // A Writer and a Reader must each be used by one goroutine at a time.
-//
-// Its tests are in package unittests.
 package stream

@@ -4,6 +4,4 @@
 // It does not use the client library, which would add five megabytes, five milliseconds of
 // start time and a global registry to every test binary of this project. The text format needs
 // one rule of escaping and no negotiation. Tests read it with the parser of that library.
-//
-// Its tests are in package unittests.
 package exposition

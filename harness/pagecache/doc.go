@@ -10,6 +10,4 @@
 // Names are durable at once. For lost names and torn writes use vfs.NewCrashableMem.
 //
 // An FS is safe for concurrent use. Its methods that set a fault may be called at any time.
-//
-// Its tests are in package unittests.
 package pagecache

@@ -6,6 +6,4 @@
 // # Concurrency
 //
 // The functions have no shared state.
-//
-// Its tests are in package unittests.
 package plan

@@ -25,6 +25,4 @@
 // The search takes exponential time in the number of operations that overlap on
 // one key, above all those of unknown outcome: spread a load over keys. It ends
 // at a deadline with ErrUndecided, which is not a pass.
-//
-// Its tests are in package unittests.
 package verify

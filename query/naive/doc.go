@@ -3,6 +3,4 @@
 //
 // Other executors are tested against it, so it shares only the plan and the functions with them. It
 // keeps all rows of all operators in memory.
-//
-// Its tests are in package unittests.
 package naive

@@ -15,6 +15,4 @@
 // text. Each value is on its own line: NULL for null, (empty) for an empty string, and @ for unprintable characters.
 // With nosort the order of the rows matters, with rowsort the rows are sorted first, and with valuesort all values.
 // Queries with the same label must have the same result.
-//
-// Its tests are in package unittests.
 package slt

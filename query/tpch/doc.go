@@ -9,6 +9,4 @@
 // memory. At scale 1 there are 8.7 million rows, about 1 GB.
 //
 // The queries are in testdata/tpch.sql of package query.
-//
-// Its tests are in package unittests.
 package tpch

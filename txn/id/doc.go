@@ -1,4 +1,2 @@
 // Package id defines the identifiers of transactions.
-//
-// Its tests are in package unittests.
 package id

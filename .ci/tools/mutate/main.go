@@ -22,11 +22,9 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"io/fs"
 	"math/rand/v2"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -164,14 +162,11 @@ func find(args []string) (all []mutant, err error) {
 		} else if err != nil {
 			return nil, fmt.Errorf("go list: %w", err)
 		}
-		tests := p
 		if len(p.TestGoFiles)+len(p.XTestGoFiles) == 0 {
-			if tests = p.unitTests(); tests == nil {
-				continue
-			}
+			continue
 		}
 		if m := testedByFacade.FindStringSubmatch(p.ImportPath); m != nil {
-			tests.facade = &pkg{Dir: filepath.Dir(filepath.Dir(p.Dir)), ImportPath: m[1]}
+			p.facade = &pkg{Dir: filepath.Dir(filepath.Dir(p.Dir)), ImportPath: m[1]}
 		}
 		for _, f := range p.GoFiles {
 			path := filepath.Join(p.Dir, f)
@@ -185,26 +180,12 @@ func find(args []string) (all []mutant, err error) {
 			}
 			for _, m := range found {
 				if len(lines) == 0 || lines[fmt.Sprintf("%s:%d", m.file, m.line)] {
-					m.pkg = tests
+					m.pkg = p
 					all = append(all, m)
 				}
 			}
 		}
 	}
-}
-
-// unitTests returns the nearest package unittests with a file NAME_test.go or NAME_TOPIC_test.go, where NAME is p's. It returns nil if
-// there is none.
-func (p *pkg) unitTests() *pkg {
-	for up := ".."; strings.HasPrefix(filepath.Join(p.Dir, up), p.Module.Dir); up += "/.." {
-		for _, relative := range []string{up + "/unittests", up + "/internal/unittests"} {
-			dir := filepath.Join(p.Dir, relative)
-			if files, _ := fs.Glob(os.DirFS(dir), filepath.Base(p.Dir)+"_*test.go"); len(files) > 0 {
-				return &pkg{Dir: dir, ImportPath: path.Join(p.ImportPath, relative), Module: p.Module}
-			}
-		}
-	}
-	return nil
 }
 
 // measure runs the tests without a mutation, and sets the timeout to three times their duration: a mutant

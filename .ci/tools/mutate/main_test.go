@@ -103,34 +103,6 @@ func TestSurvivors(t *testing.T) {
 	}
 }
 
-func TestFindsTestsInPackageUnittests(t *testing.T) {
-	const negate = "\n\nfunc Not(b bool) bool { return !b }\n"
-	chdir(t, map[string]string{
-		"go.mod":              sample["go.mod"],
-		"layer/tested/a.go":   "package tested" + negate,
-		"layer/untested/a.go": "package untested" + negate,
-		"layer/internal/unittests/tested_test.go": `package unittests_test
-
-import (
-	"testing"
-
-	"sample/layer/tested"
-)
-
-func Test(t *testing.T) {
-	if tested.Not(true) {
-		t.Fatal("Not")
-	}
-}
-`,
-	})
-	var out strings.Builder
-	err := run(&out, []string{"./..."}, 1, 100, time.Now().Add(time.Hour))
-	if want := "1 of 1 mutants. The tests of their packages killed 1,"; err != nil || !strings.Contains(out.String(), want) {
-		t.Errorf("got %v, and no %q in\n%s", err, want, out.String())
-	}
-}
-
 func TestFailsWithoutAResult(t *testing.T) {
 	broken := map[string]string{"go.mod": sample["go.mod"], "a.go": sample["a.go"], "a_test.go": strings.Replace(sample["a_test.go"], "!= 8", "== 8", 1)}
 	untested := map[string]string{"go.mod": sample["go.mod"], "a.go": sample["a.go"]}

@@ -2,6 +2,4 @@
 //
 // A sync or a send costs about the same for one command as for ten. A delay by a timer would pay on a busy machine, but add latency on
 // an idle one. Yielding the CPU takes only as long as other threads have work, and these are often the ones that add to the batch.
-//
-// Its tests are in package unittests.
 package linger

@@ -1,6 +1,4 @@
 // Package sockets opens the TCP connections between nodes. A test can replace the operating system's network by one in
 // memory, and so run unchanged nodes in the virtual time of package testing/synctest, which stands still while a goroutine
 // waits for a real socket.
-//
-// Its tests are in package unittests.
 package sockets

@@ -2,6 +2,4 @@
 // and a command that tests it.
 //
 // The rules are with their evidence: package bottleneck has those for an SQL load, and package advice those for Go benchmarks.
-//
-// Its tests are in package unittests.
 package finding

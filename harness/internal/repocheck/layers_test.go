@@ -43,7 +43,7 @@ var harnessTiers = [][]string{
 	{"statmix"},
 	{"sqlgate", "processes"},
 	{"tune"},
-	{"unittests", "repocheck"},
+	{"repocheck"},
 }
 
 // harnessTier returns the directory of harness/internal that has a package, and its position in harnessTiers. That is -1 if it has none.
@@ -61,7 +61,7 @@ const accountPackage = "consensus/account"
 
 // consensusPackages orders the packages of the lowest layer: each may only import those before it. In
 // cluster and txn, the root package is the facade, and imports its subpackages.
-var consensusPackages = []string{accountPackage, "consensus/internal/linger", "consensus/internal/sockets", "consensus/internal/stacks", "consensus/folder", "consensus/codec", "consensus/raftlog", "consensus/transport", "consensus", "consensus/stream", "consensus/kv", "consensus/internal/unittests"}
+var consensusPackages = []string{accountPackage, "consensus/internal/linger", "consensus/internal/sockets", "consensus/internal/stacks", "consensus/folder", "consensus/codec", "consensus/raftlog", "consensus/transport", "consensus", "consensus/stream", "consensus/kv"}
 
 // txnParts orders the parts of package txn, which is their client: each may only import those before it. No other package may import the
 // internal ones. docs/internals/transactions.md describes them.
@@ -84,7 +84,7 @@ var queryGroups = []queryGroup{
 	{"statement", []string{"backup"}},
 	{"query", []string{"."}},
 	{"pgwire", []string{"pgwire"}},
-	{"sqltest", []string{"corpus", "memory", "random", "slt", "tpch", "internal/costs", "internal/unittests"}},
+	{"sqltest", []string{"corpus", "memory", "random", "slt", "tpch", "internal/costs"}},
 }
 
 // queryGroupOf returns the position in queryGroups of a package's group, -1 if it has none.

@@ -8,6 +8,6 @@
 //	regress       runs PostgreSQL's regression files
 //	mutate        derives the seeds of fuzz targets
 //
-// The public packages query/corpus, query/memory, query/random, query/slt and query/tpch belong to this group too. So do internal/unittests,
-// and internal/costs, which cannot move: that would rename its benchmarks.
+// The public packages query/corpus, query/memory, query/random, query/slt and query/tpch belong to this group too. So does
+// internal/costs, which cannot move: that would rename its benchmarks.
 package sqltest

@@ -8,6 +8,4 @@
 // nodes know the addition. TestMessagesKeepTheirBytes in package txn pins each service.
 //
 // A call to a leaseholder on the same node passes the same structs, without encoding them.
-//
-// Its tests are in package unittests.
 package protocol

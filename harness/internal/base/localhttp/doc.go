@@ -3,6 +3,4 @@
 // # Concurrency
 //
 // A Server serves requests on its own goroutines, which have all ended when Close returns.
-//
-// Its tests are in package unittests.
 package localhttp

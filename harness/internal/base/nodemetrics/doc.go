@@ -1,4 +1,2 @@
 // Package nodemetrics reads the metrics and profiles of a PhantomDB node from its --http address.
-//
-// Its tests are in package unittests.
 package nodemetrics

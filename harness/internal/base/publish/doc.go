@@ -6,5 +6,5 @@
 //   - The message of a failure is free text, and a report is of little use without it. [Message] and [Output] hide in it each value that
 //     the program was given, unless its variable is listed.
 //
-// Its tests are in package unittests. TestPublishedFilesHaveNoSecrets tries all commands, and lists the fields of their files.
+// TestPublishedFilesHaveNoSecrets tries all commands, and lists the fields of their files.
 package publish

@@ -1,4 +1,2 @@
 // Package sqladdress reads the addresses of SQL servers as people write them on a command line, and connects to them.
-//
-// Its tests are in package unittests.
 package sqladdress

@@ -1,5 +1,3 @@
 // Package sqllex divides SQL into lexemes as PostgreSQL does with standard_conforming_strings. It is the harness's only lexer of SQL:
 // whatever hides values or looks for a statement must agree with the server on where strings and comments end.
-//
-// Its tests are in package unittests.
 package sqllex

@@ -1,5 +1,3 @@
 // Package textfmt formats text for people: counts with their nouns, numbers without exponents, and untrusted text, such as
 // benchmark names, commit messages and errors, for GitHub's Markdown.
-//
-// Its tests are in package unittests.
 package textfmt

@@ -6,6 +6,4 @@
 // Through a symbolic link the file that it names is replaced.
 //
 // A command checks with [CheckOutputs], before its work, that the files it will replace are of its own [Kind].
-//
-// Its tests are in package unittests.
 package wholefile

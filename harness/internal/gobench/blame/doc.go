@@ -3,6 +3,4 @@
 //
 // Functions are found by their lines in the source, so an inlined one is named too. Lines of two versions are matched by their function and
 // their text.
-//
-// Its tests are in package unittests.
 package blame

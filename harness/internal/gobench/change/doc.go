@@ -7,6 +7,4 @@
 //
 // A change that counters cannot follow is opaque: assembly, C, an embedded file, the version of a dependency. It concerns every benchmark
 // that is built from it. Every change concerns a benchmark that is built from a file that does not parse.
-//
-// Its tests are in package unittests.
 package change

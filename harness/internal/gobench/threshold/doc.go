@@ -16,6 +16,4 @@
 // A rule that names a benchmark wins over one that names only a package, and that over the others. Among those, a
 // rule with a unit wins, then a whole name over a prefix, a longer prefix over a shorter one, a name with its number of
 // processors, and a name with its package. Among equal rules, the last one wins.
-//
-// Its tests are in package unittests.
 package threshold

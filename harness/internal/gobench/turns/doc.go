@@ -11,6 +11,4 @@
 // sequential test over the samples.
 //
 // Turns do not see waiting, contention between cores, or the garbage collector, which is off.
-//
-// Its tests are in package unittests.
 package turns

@@ -6,6 +6,4 @@
 //
 // A panel has at most 1,500 frames in 100 rows, and says how many frames it leaves out. Equal profiles give equal bytes. A script zooms
 // on a click; all else works without scripts.
-//
-// Its tests are in package unittests.
 package flamegraph

@@ -1,4 +1,2 @@
 // Package source reads the transactions of a load: pgbench scripts with their weights, or a workload, whose tables it prepares.
-//
-// Its tests are in package unittests.
 package source

@@ -6,6 +6,4 @@
 //
 // The p-value is exact for samples of up to 30 values each (50 without ties), and for larger ones if one is small or
 // there are few distinct values. Otherwise it is the normal approximation, corrected for ties and continuity.
-//
-// Its tests are in package unittests.
 package mannwhitney

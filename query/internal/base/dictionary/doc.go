@@ -4,6 +4,4 @@
 // in all these groups. A column with many distinct strings is not encoded.
 //
 // A Dictionary is for one goroutine. What it returns is immutable, and safe for concurrent use while the dictionary grows.
-//
-// Its tests are in package unittests.
 package dictionary

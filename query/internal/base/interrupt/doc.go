@@ -7,6 +7,4 @@
 //
 // Unwinding is a panic. The code between Catch and the poll must run in one goroutine, and leave no shared state half changed.
 // Code that returns errors anyway can use [Poller.Err] instead, which needs no Catch.
-//
-// Its tests are in package unittests.
 package interrupt

@@ -28,7 +28,7 @@ func BindMerge(schema *catalog.Schema, sql string, s *pgquery.MergeStmt, params 
 	b := &binder{resolver: resolver{schema: schema, sql: sql}, params: slices.Clone(params), returned: returned}
 	c, err := WithoutVerdict(b.bindMerge(s))
 	if err == nil {
-		c.Returned = 1 // callers of query/plan find the new row before it, and the clause in it
+		c.Returned = 1 // the clause; the new row precedes it
 	}
 	return c, err
 }

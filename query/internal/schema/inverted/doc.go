@@ -6,6 +6,4 @@
 // A search is lossy: it finds all matching rows, and may find others. The caller must recheck the condition on each row.
 //
 // Tokens are stored. The tokens of a value must never change.
-//
-// Its tests are in package unittests.
 package inverted

@@ -3,6 +3,4 @@
 //
 // An [Index] is a persistent treap (Seidel and Aragon, Randomized Search Trees, 1996). A change copies one path, so the versions of a schema
 // share the rest. It is ordered, because patterns search for the names with a prefix. It is safe for concurrent use.
-//
-// Its tests are in package unittests.
 package schemaindex

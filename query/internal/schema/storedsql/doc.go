@@ -12,6 +12,4 @@
 //
 // A pin is valid SQL, so it survives each rewrite of the text. Clients must not see it: see [WithoutPins]. Calls of built-in functions
 // have no pin and no schema. A call with a schema and no pin is from before meta.FormatPinnedCalls, and resolves by its arguments.
-//
-// Its tests are in package unittests.
 package storedsql

@@ -5,6 +5,4 @@
 // [SecurityContext] of a SECURITY DEFINER function or a foreign key action.
 //
 // Package catalog stores the privileges, and package ddl changes them.
-//
-// Its tests are in package unittests.
 package acl

@@ -11,6 +11,4 @@
 // out the statements that would add to it. If the [WaitGraph] shows that another session waits for such a statement, on any node, the
 // statement overdraws the budget or is refused at once. Every cycle through locks and memory has such an edge. The queue itself finds the
 // cycles through memory alone.
-//
-// Its tests are in package unittests.
 package admission

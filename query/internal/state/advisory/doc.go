@@ -6,6 +6,4 @@
 //
 // Each node has one [Manager], and each session one [Locks]. The manager renews a lease while its sessions hold locks. Other nodes take
 // the locks of a dead node only after that lease has expired, and a holder's transactions commit only before then: see lease.go.
-//
-// Its tests are in package unittests.
 package advisory

@@ -11,6 +11,4 @@
 // that use the definition before (writers.go).
 //
 // Package catalog defines the stored form. All types except [Overlay] are safe for concurrent use.
-//
-// Its tests are in package unittests.
 package catalogcache

@@ -2,6 +2,4 @@
 //
 // The timeout travels in the statement's context, so the code that locks needs no session. It limits each request by itself, as in
 // PostgreSQL, and its expiry is SQLSTATE 55P03.
-//
-// Its tests are in package unittests.
 package lockwait

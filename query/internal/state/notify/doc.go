@@ -10,6 +10,4 @@
 //	Flush            after the commit: applies LISTEN and UNLISTEN, and wakes all nodes
 //
 // Discard follows the end of any transaction.
-//
-// Its tests are in package unittests.
 package notify

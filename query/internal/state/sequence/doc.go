@@ -8,6 +8,4 @@
 // Work that runs at another node gets its numbers by a [Loan].
 //
 // Each session has one [History], for currval and lastval. Package ddl creates and alters sequences.
-//
-// Its tests are in package unittests.
 package sequence

@@ -13,6 +13,4 @@
 // Some parameters change how values become text (DateStyle, IntervalStyle, TimeZone, extra_float_digits). [Output] applies them to a value.
 // [TextStyle] rewrites a plan for them, so that other nodes need no settings to run its fragments. They are part of the plan cache's key:
 // see [Values.AppendPlanKey].
-//
-// Its tests are in package unittests.
 package settings

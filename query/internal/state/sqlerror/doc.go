@@ -5,6 +5,4 @@
 //
 // An error about a row has no values until [Disclose] adds those that the current role may read. A path that misses this step leaks
 // nothing.
-//
-// Its tests are in package unittests.
 package sqlerror

@@ -3,6 +3,4 @@
 //
 // The tree of a statement takes about a hundred times the memory of its query string, and the parser cannot be interrupted. So a long
 // string is counted before it is parsed, and a canceled statement does not wait for the parser.
-//
-// Its tests are in package unittests.
 package syntax

@@ -6,6 +6,4 @@
 // A [Load] makes this atomic for an empty table: it writes under a table ID that no query reads, and then replaces the table in one schema
 // change. If its node dies, the load expires, and a sweep removes its rows. [Pending] keeps the loads of a transaction block until COMMIT.
 // [LoadNew] fills a table that a transaction has just created, and [FillIndex] such an index.
-//
-// Its tests are in package unittests.
 package bulk

@@ -3,6 +3,4 @@
 // [Rows] resume a suspended query when a cursor, a portal or a loop needs more rows. A [Cursor] that can scroll keeps the rows that it has
 // passed, in memory or in a temporary file. A [Set] holds the cursors of one session, and closes them when their transaction or savepoint
 // ends.
-//
-// Its tests are in package unittests.
 package cursor

@@ -6,6 +6,4 @@
 // what earlier runs of a statement have shown. docs/internals/forwarding.md has the design.
 //
 // Hints are safe for concurrent use. The other types belong to one session.
-//
-// Its tests are in package unittests.
 package forward

@@ -12,6 +12,4 @@
 //	site.go                the plan of each place in a body, and when it is valid
 //	sql.go, evaluate.go    running statements and expressions
 //	inplace.go             arrays and strings that change in place
-//
-// Its tests are in package unittests.
 package plexec

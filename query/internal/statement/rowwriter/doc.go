@@ -18,6 +18,4 @@
 //
 // Foreign keys, triggers and privileges are left to package query: they need a session to run further statements. Package bulk writes
 // the rows and index entries of large loads itself.
-//
-// Its tests are in package unittests.
 package rowwriter

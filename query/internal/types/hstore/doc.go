@@ -2,6 +2,4 @@
 //
 // A [Map] is immutable. Its text form, binary form, order and error codes match PostgreSQL 15.
 // A damaged Map gives arbitrary answers, but never panics.
-//
-// Its tests are in package unittests.
 package hstore

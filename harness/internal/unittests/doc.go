@@ -1,6 +1,0 @@
-// Package unittests has only tests: those of the small packages of the harness. A test binary for each of them would take far longer to
-// link than to run. They import no layer of the database.
-//
-// The name of a file begins with the name of the package that it tests, which is how .ci/check/mutate finds the tests of a package. They
-// use only its exported API.
-package unittests
