@@ -206,7 +206,7 @@ stamp() {
 }
 
 # figures TEMPLATES NAME RESULTS prints a table of testdata/figures for some results.
-figures() { go run ./harness/internal/gobench/figures "testdata/figures/$1.md" "$2" "$3"; }
+figures() { go run ./harness/internal/command/figures "testdata/figures/$1.md" "$2" "$3"; }
 
 # measure FOLDER ARGUMENT... empties a folder, and runs phantom run with these arguments and its
 # output there. The status is that of the run; results.txt is missing if there are no results.

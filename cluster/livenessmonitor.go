@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/liveness"
+	"github.com/phantomdb/phantomdb/cluster/internal/liveness"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 )

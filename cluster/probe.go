@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/phantomdb/phantomdb/cluster/liveness"
+	"github.com/phantomdb/phantomdb/cluster/internal/liveness"
 	"github.com/phantomdb/phantomdb/consensus"
 )
 

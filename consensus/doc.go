@@ -1,5 +1,7 @@
 // Package consensus runs the replicas that one node has of many Raft groups.
 //
+// It is not meant for applications, and can change in any release.
+//
 // A Host owns the node's replicas. It drives the RawNode of etcd's Raft and supplies what surrounds
 // it: the log (raftlog), the messages (transport), the worker goroutines (Pool), snapshots, leases,
 // membership changes and admission control. The caller supplies the StateMachine that a group

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/exposition"
+	"github.com/phantomdb/phantomdb/harness/internal/base/exposition"
 	"github.com/phantomdb/phantomdb/harness/internal/base/localhttp"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
-	"github.com/phantomdb/phantomdb/harness/internal/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
 	"github.com/phantomdb/phantomdb/harness/load"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )

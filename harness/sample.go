@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
+	"github.com/phantomdb/phantomdb/harness/internal/base/drift"
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/stats/drift"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 

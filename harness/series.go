@@ -2,8 +2,8 @@ package harness
 
 import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
-	"github.com/phantomdb/phantomdb/harness/internal/page/latencyseries"
-	"github.com/phantomdb/phantomdb/harness/internal/stats/drift"
+	"github.com/phantomdb/phantomdb/harness/internal/base/drift"
+	"github.com/phantomdb/phantomdb/harness/internal/present/latencyseries"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
 )
 
 // An SLO is a service level objective: a latency that a share of all operations must not exceed, counted from

@@ -12,8 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/load"
 	"github.com/phantomdb/phantomdb/query"
-	"github.com/phantomdb/phantomdb/query/corpus"
-	"github.com/phantomdb/phantomdb/query/tpch"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/corpus"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/tpch"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/types/function"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

@@ -14,9 +14,9 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
-	"github.com/phantomdb/phantomdb/query/corpus"
+	"github.com/phantomdb/phantomdb/query/internal/schema/system"
 	"github.com/phantomdb/phantomdb/query/internal/schema/virtualtable"
-	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/corpus"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

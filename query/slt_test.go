@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
-	"github.com/phantomdb/phantomdb/query/corpus"
-	"github.com/phantomdb/phantomdb/query/slt"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/corpus"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/slt"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/internal/executor/exec"
 	"github.com/phantomdb/phantomdb/query/internal/statement/bulk"
 	"github.com/phantomdb/phantomdb/query/internal/statement/cursor"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/internal/executor/exec"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 )
 

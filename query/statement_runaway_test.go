@@ -13,8 +13,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
+	"github.com/phantomdb/phantomdb/query/internal/executor/exec"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/parse"
@@ -59,7 +59,7 @@ func TestTimeoutStopsTheWork(t *testing.T) {
 	play(t, s, []step{{"reset statement_timeout", nil}, {"table copied", []string{"!42P01"}}, {"select max(b) from t", []string{"x"}}})
 	stacks := make([]byte, 8<<20)
 	require.Eventually(t, func() bool {
-		return !strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "query/function.crypt")
+		return !strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "query/internal/types/function.crypt")
 	}, time.Minute, 10*time.Millisecond)
 }
 

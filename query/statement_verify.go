@@ -3,11 +3,11 @@ package query
 import (
 	"context"
 
-	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/internal/executor/exec"
+	"github.com/phantomdb/phantomdb/query/internal/executor/naive"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
-	"github.com/phantomdb/phantomdb/query/naive"
 	"github.com/phantomdb/phantomdb/query/row"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"

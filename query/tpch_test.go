@@ -16,10 +16,10 @@ import (
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
-	"github.com/phantomdb/phantomdb/query/corpus"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/corpus"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/tpch"
 	"github.com/phantomdb/phantomdb/query/parse"
-	"github.com/phantomdb/phantomdb/query/tpch"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

@@ -53,7 +53,7 @@ func playBadNight(ctx context.Context, r *repository) error {
 
 // validatedLoad gets the delay, which the server spends in each transfer. One in the database's code would compile for minutes: .ci/bench/planted
 // has those.
-const validatedLoad = "harness/internal/processes/shop.load"
+const validatedLoad = "harness/internal/command/processes/shop.load"
 
 // commitRegression pushes three commits, and returns the second, which has the regression.
 func (r *repository) commitRegression(ctx context.Context) (culprit string, err error) {

@@ -1,6 +1,8 @@
-// Package placement (not meant for applications) plans where replicas and leaders should be. It turns a cluster's
+// Package placement plans where replicas and leaders should be. It turns a cluster's
 // [State], with the load of each shard, into a list of moves and carries out none of them. The caller reports the moves
 // under way with the next State, in which they count as done.
+//
+// It is not meant for applications, and can change in any release.
 //
 // [Plan] works in this order, and no step undoes an earlier one:
 //

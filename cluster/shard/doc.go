@@ -1,6 +1,8 @@
 // Package shard implements the replicated state machine of a shard: a [Store] of the layer above,
 // behind a fence that knows the shard's span.
 //
+// It is not meant for applications, and can change in any release.
+//
 // The shard's own log is the source of truth for its span. A change of the span is a command in that
 // log, a [Control], and increments the shard's generation. Every other command names the generation it
 // was proposed for, and the fence rejects it if the shard has another one. The proposer then knows that

@@ -1,5 +1,7 @@
 // Package account divides the latency of a request among a few states, and follows each wait to the node that caused it.
 //
+// It is not meant for applications, and can change in any release.
+//
 // A [Meter] in the request's context collects its waits. Code that blocks calls [Begin] before and [Wait.End] afterwards, so a request that
 // never blocks pays nothing for them. A node that answers a call has a meter of its own, and returns its parts with the response. The time
 // that no wait explains is CPU time, as far as the process has had any: the rest of it is a wait for a CPU.

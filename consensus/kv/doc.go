@@ -1,5 +1,7 @@
 // Package kv is an in-memory ordered key-value store that implements consensus.StateMachine.
 //
+// It is not meant for applications, and can change in any release.
+//
 // It holds small replicated states, serves tests and benchmarks, and is a short example of the
 // whole StateMachine contract. The state is a copy-on-write B-tree, and a checkpoint file makes it
 // durable.

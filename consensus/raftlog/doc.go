@@ -1,6 +1,8 @@
 // Package raftlog stores the Raft log and HardState of all groups of a node in one segmented
 // write-ahead log, so that appends of many groups share a write and a sync.
 //
+// It is not meant for applications, and can change in any release.
+//
 // A Disk is the physical log: a directory of segments and the goroutines that write them. A Log is
 // the logical log of one owner, usually a node. Several nodes of one process may share a Disk, and
 // then share its syncs and its failures. A Group is the log of one replica and implements most of

@@ -1,5 +1,7 @@
-// Package stream (not meant for applications) is the format of snapshots and checkpoints: a sequence of chunks with
+// Package stream is the format of snapshots and checkpoints: a sequence of chunks with
 // checksums.
+//
+// It is not meant for applications, and can change in any release.
 //
 //	magic, 8 bytes
 //	chunk: payload length, bit 31 set on the last | crc32c | payload, at most 64 KiB

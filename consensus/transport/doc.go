@@ -1,6 +1,8 @@
 // Package transport sends messages, calls and streams between nodes, over TCP or a simulated
 // network.
 //
+// It is not meant for applications, and can change in any release.
+//
 // The three kinds of communication give different guarantees:
 //
 //	Send    one-way messages; never blocks, may lose messages; keeps the order

@@ -1,5 +1,7 @@
 // Package fault injects faults into a running system, according to a plan.
 //
+// It is not meant for applications, and can change in any release.
+//
 // A Plan is a list of faults over a time, generated from a seed: the same seed
 // and options give the same plan on every machine. Run applies it to a target
 // through small interfaces, one for each kind of fault, so that a plan is independent of the system.

@@ -2,6 +2,8 @@
 // histogram and its log, the meters of process and machine, and the list of
 // units a benchmark line may carry.
 //
+// It is not meant for applications, and can change in any release.
+//
 // # Promises
 //
 // A Histogram keeps three significant digits of every latency from 1 ns to one

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/stats"
+	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
 )
 
 // A Trend is a robust linear trend: up to 29 % of outliers do not affect it.
@@ -50,7 +50,7 @@ func TheilSen(xs, ys []float64, confidence float64) (t Trend, ok bool) {
 	slices.Sort(slopes)
 	// The variance of Kendall's S without ties.
 	deviation := math.Sqrt(float64(n) * float64(n-1) * float64(2*n+5) / 18)
-	normal := stats.Normal(confidence)
+	normal := statistics.Normal(confidence)
 	reach := normal * deviation
 	at := func(rank float64) float64 {
 		return slopes[int(min(max(math.Round(rank), 0), float64(len(slopes)-1)))]
@@ -59,7 +59,7 @@ func TheilSen(xs, ys []float64, confidence float64) (t Trend, ok bool) {
 	slope := Median(slopes)
 	// Widening the interval of ranks instead would hide growth that is clear but not linear, whose residuals are
 	// strongly autocorrelated.
-	share := stats.IndependentShare(autocorrelation(xs, ys, slope))
+	share := statistics.IndependentShare(autocorrelation(xs, ys, slope))
 	wider := studentOfLine(confidence, float64(n)*share) / normal / math.Sqrt(share)
 	return Trend{
 		Slope:  slope,
@@ -76,11 +76,11 @@ func Student(confidence float64, points int) float64 {
 }
 
 func studentOfLine(confidence, points float64) float64 {
-	return stats.Student(confidence, max(points-2, 3))
+	return statistics.Student(confidence, max(points-2, 3))
 }
 
 // Median returns the median of sorted values, of which there must be at least one.
-func Median(sorted []float64) float64 { return stats.Median(sorted) }
+func Median(sorted []float64) float64 { return statistics.Median(sorted) }
 
 // maxAutocorrelation keeps the bounds finite: at it, 200 points are worth one.
 const maxAutocorrelation = 0.99
@@ -88,11 +88,11 @@ const maxAutocorrelation = 0.99
 // autocorrelation estimates the first autocorrelation of the residuals, from 0 to maxAutocorrelation. Hamed and Rao (1998) correct the
 // variance of Kendall's statistic with all autocorrelations; one is less noisy, and too cautious for oscillating values.
 func autocorrelation(xs, ys []float64, slope float64) float64 {
-	intercept, residuals := stats.Mean(ys)-slope*stats.Mean(xs), make([]float64, len(xs))
+	intercept, residuals := statistics.Mean(ys)-slope*statistics.Mean(xs), make([]float64, len(xs))
 	for i := range xs {
 		residuals[i] = ys[i] - slope*xs[i] - intercept
 	}
-	return min(stats.Autocorrelation(residuals), maxAutocorrelation)
+	return min(statistics.Autocorrelation(residuals), maxAutocorrelation)
 }
 
 // finitePoints returns the points whose y is finite, thinned evenly to at most maxTrendPoints.

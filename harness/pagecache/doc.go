@@ -1,5 +1,7 @@
-// Package pagecache is test support and not meant for applications: it is a file system in
+// Package pagecache is test support: it is a file system in
 // memory that forgets what Linux forgets when a sync fails.
+//
+// It is not meant for applications, and can change in any release.
 //
 // A process reads and writes the cache. A sync that succeeds copies the pages that were
 // written since the last sync to the disk. A sync that fails marks them clean and copies

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
-	"github.com/phantomdb/phantomdb/harness/results"
+	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
 // An Axis is the quantity that grows along a curve: nodes, clients or processors.

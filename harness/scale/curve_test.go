@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
+	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 	"github.com/phantomdb/phantomdb/harness/measure"
-	"github.com/phantomdb/phantomdb/harness/results"
 )
 
 // read makes a set of lines, each a name and its values.

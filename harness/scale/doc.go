@@ -1,5 +1,7 @@
 // Package scale analyzes how throughput scales with the number of nodes, shards, clients or processors.
 //
+// It is not meant for applications, and can change in any release.
+//
 // Curves finds benchmarks that were measured at several sizes, and computes the speedup, the efficiency, the balance
 // of the load and the busiest resources of each size. FitLaw fits the Universal Scalability Law (N. J. Gunther,
 // "Guerrilla Capacity Planning") to six sizes or more.

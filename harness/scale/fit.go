@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/stats"
+	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
 )
 
 // MinSizes is the minimum number of sizes for a fit. The law has three parameters, so it fits any three points
@@ -114,7 +114,7 @@ func medianPerSize(points []Point) ([]Point, error) {
 func (f *Fit) bootstrap(points []Point, deviations []float64) {
 	// With three fitted parameters the residuals underestimate the error, and few points estimate it poorly.
 	spare := float64(len(points) - 3)
-	widen := math.Sqrt(float64(len(points))/spare) * stats.Student(0.95, spare) / stats.Normal(0.95)
+	widen := math.Sqrt(float64(len(points))/spare) * statistics.Student(0.95, spare) / statistics.Normal(0.95)
 	r := rand.New(rand.NewPCG(1, uint64(len(points))))
 	again := make([]Point, len(points))
 	for range bootstrapResamples {

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
-	"github.com/phantomdb/phantomdb/harness/results"
+	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
 // A Model compares a benchmark in virtual time with the same one in real time.

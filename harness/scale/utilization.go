@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
-	"github.com/phantomdb/phantomdb/harness/results"
+	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
 // Busy is the utilization from which a resource counts as the bottleneck.

@@ -1,5 +1,7 @@
 // Package verify checks that a history of operations on one register per key is linearizable.
 //
+// It is not meant for applications, and can change in any release.
+//
 // Clients record each call in a History: its invocation time, its response time and its result. Check looks for an
 // order of the operations that respects those times and explains every result (Herlihy and
 // Wing, 1990). The search uses the porcupine library; keys are checked one by one, since a history is

@@ -1,5 +1,7 @@
 // Package virtualtime runs tests in the virtual time of testing/synctest, in parallel with each other.
 //
+// It is not meant for applications, and can change in any release.
+//
 // The clock advances only while all goroutines of a test wait, so timeouts cost nothing, and a busy machine cannot
 // change their order. A test must keep these rules:
 //

@@ -1,5 +1,7 @@
 // Package backup copies a running cluster to a folder and back.
 //
+// It is not meant for applications, and can change in any release.
+//
 // [Create] copies a consistent snapshot of the cluster while transactions continue. [Restore] writes it to an
 // empty cluster of any size, or a single database or table of it to a cluster in use. Both send commands to
 // the cluster through a [Node]: a query.Engine in the same process, or an SQL client.

@@ -3,7 +3,7 @@ package catalog
 import (
 	"errors"
 
-	"github.com/phantomdb/phantomdb/query/batch"
+	"github.com/phantomdb/phantomdb/query/internal/types/batch"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 

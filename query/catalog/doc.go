@@ -1,5 +1,7 @@
-// Package catalog (not meant for applications) stores the schema: tables with their columns, keys and indexes, and how
+// Package catalog stores the schema: tables with their columns, keys and indexes, and how
 // their rows are distributed over the shards of the cluster.
+//
+// It is not meant for applications, and can change in any release.
 //
 // # Sharding
 //

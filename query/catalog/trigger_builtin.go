@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/types/function"
 )
 
 // BuiltInTriggerKey returns the Trigger.Function of a built-in trigger function, and "" if there is none with the name. These need

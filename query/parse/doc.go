@@ -1,4 +1,6 @@
-// Package parse (not meant for applications) parses SQL with PostgreSQL's grammar.
+// Package parse parses SQL with PostgreSQL's grammar.
+//
+// It is not meant for applications, and can change in any release.
 //
 // Parse returns the syntax tree of libpg_query, which takes tens of microseconds. To avoid that for repeated
 // statements, a Scanner normalizes a statement: it removes constants, comments and white space. The normalized text

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/phantomdb/phantomdb/query/corpus"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/corpus"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

@@ -1,5 +1,7 @@
-// Package random (not meant for applications) generates tables and SQL statements for tests. It compares the answers
+// Package random generates tables and SQL statements for tests. It compares the answers
 // with PostgreSQL's or with one another.
+//
+// It is not meant for applications, and can change in any release.
 //
 // A seed determines everything. A [Run] answers the statements: a session on a cluster, or package memory
 // with one of its executors. A statement with a wrong answer is reduced for as long as the answer stays wrong,

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/phantomdb/phantomdb/query/corpus"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/corpus"
 )
 
 // The sizes of the tables, in rows. From the small to the medium ones, linear work grows 4 times and quadratic work 16 times. A statement that

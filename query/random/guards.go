@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/phantomdb/phantomdb/query/corpus"
-	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/corpus"
+	"github.com/phantomdb/phantomdb/query/internal/types/function"
 )
 
 // A failingForm is an expression with an @ for each argument, and arguments for which it succeeds and fails.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/phantomdb/phantomdb/query/corpus"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/corpus"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

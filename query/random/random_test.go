@@ -10,7 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
-	"github.com/phantomdb/phantomdb/query/memory"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/memory"
 	"github.com/phantomdb/phantomdb/query/random"
 	"github.com/phantomdb/phantomdb/query/value"
 )

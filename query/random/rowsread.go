@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/phantomdb/phantomdb/query/corpus"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/corpus"
 )
 
 // A statement is a cliff if PhantomDB reads more than cliffFactor times the rows that PostgreSQL reads, and cliffSlack more. The slack

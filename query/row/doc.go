@@ -1,5 +1,7 @@
-// Package row (not meant for applications) encodes SQL values: in keys, so that the byte order is the order of the
+// Package row encodes SQL values: in keys, so that the byte order is the order of the
 // values, and in rows.
+//
+// It is not meant for applications, and can change in any release.
 //
 // # Keys
 //

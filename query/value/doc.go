@@ -1,5 +1,7 @@
 // Package value implements SQL values: types, text format, comparison, casts and arithmetic.
 //
+// It is not meant for applications, and can change in any release.
+//
 // Results are the same as in PostgreSQL, down to the digits of a quotient, so that tests can compare the two. The
 // differences are:
 //

@@ -1,5 +1,7 @@
-// Package commit (not meant for applications) is the atomic commit protocol: a transaction commits at all of its shards
+// Package commit is the atomic commit protocol: a transaction commits at all of its shards
 // or at none.
+//
+// It is not meant for applications, and can change in any release.
 //
 // The client that runs a transaction is its coordinator and buffers its writes. Each shard that it
 // writes is a participant, and replicates in its log, so that it outlives its leader:

@@ -3,6 +3,8 @@
 // node receives. An event that happened before another one, as far as messages show, thus has
 // the lower timestamp, whatever the wall clocks show.
 //
+// It is not meant for applications, and can change in any release.
+//
 // # Clock offset bound
 //
 // A reader treats versions up to the offset bound above its read timestamp as possibly earlier (the

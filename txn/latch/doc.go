@@ -1,6 +1,8 @@
-// Package latch (not meant for applications) serializes requests that touch the same keys while they are evaluated,
+// Package latch serializes requests that touch the same keys while they are evaluated,
 // replicated and applied: for microseconds to milliseconds. Locks, which a transaction holds until its end, are in
 // package lock.
+//
+// It is not meant for applications, and can change in any release.
 //
 // A request acquires all of its latches at once, each on a key or on a span of keys, in one of three
 // modes:

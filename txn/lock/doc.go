@@ -2,6 +2,8 @@
 // which wait for them. The table is volatile. Locks that survive the death of a leader are intents in the log,
 // which [Table.Restore] restores. Others can pass from one table to the next: see [Table.Mark] and [Table.Inherit].
 //
+// It is not meant for applications, and can change in any release.
+//
 // # Modes
 //
 //	           Shared  Update  Exclusive  Add

@@ -1,6 +1,8 @@
-// Package mvcc (not meant for applications) stores the rows of shards in versions (multi-version concurrency control).
+// Package mvcc stores the rows of shards in versions (multi-version concurrency control).
 // A [Store] is the state machine that the Raft group of a shard replicates; an [Engine] is one Pebble for all stores of
 // a node.
+//
+// It is not meant for applications, and can change in any release.
 //
 // Pebble has no write-ahead log: the Raft log serves as one. After a crash Pebble has lost at most
 // its latest writes, in order, and they are applied again. Only the large blocks of bulk loads, which

@@ -1,5 +1,7 @@
-// Package shortcuts (not meant for applications) has the table of the fast paths of transactions and queries. It gives each a switch,
+// Package shortcuts has the table of the fast paths of transactions and queries. It gives each a switch,
 // adjustable limits and a counter, and controls the assertions. No setting may change an answer: see docs/internals/shortcuts.md.
+//
+// It is not meant for applications, and can change in any release.
 //
 // The package is empty except under the build tags race, seeded and shortcuts. The database uses it through the internal packages
 // shortcut and invariant of each layer, which have only constants in other builds.

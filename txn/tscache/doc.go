@@ -1,6 +1,8 @@
-// Package tscache (not meant for applications) is the timestamp cache of a shard: it remembers up to which timestamps
+// Package tscache is the timestamp cache of a shard: it remembers up to which timestamps
 // keys were read, so that no transaction writes below a read. It follows the timestamp cache of CockroachDB (Taft and
 // others, 2020, section 3.2).
+//
+// It is not meant for applications, and can change in any release.
 //
 // # Guarantee
 //

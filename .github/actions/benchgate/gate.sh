@@ -44,7 +44,7 @@ add_lines() {
 		if [ -n "$line" ]; then args+=("$1=$line"); fi
 	done <<<"${2//$'\r'/}"
 }
-build_gate() { CGO_ENABLED=0 build ./harness/cmd/benchgate ./harness/internal/gobench/githubaction golang.org/x/perf/cmd/benchstat; }
+build_gate() { CGO_ENABLED=0 build ./harness/cmd/benchgate ./harness/internal/command/githubaction golang.org/x/perf/cmd/benchstat; }
 # run_gate ARGUMENT... runs the regression gate and benchstat. githubaction reads the status from the results.
 run_gate() {
 	"$work/benchgate" gate "$@" 2>&1 | tee "$out/log.txt" || true

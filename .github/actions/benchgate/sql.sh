@@ -55,9 +55,9 @@ programs=${BENCHGATE_PROGRAMS:-$work/programs}
 if [ -x "$programs/phantom" ]; then
 	cp "$programs"/* "$work/"
 elif [ -z "$is_changed" ]; then
-	build ./harness/internal/gobench/githubaction
+	build ./harness/internal/command/githubaction
 else
-	CGO_ENABLED=1 CGO_CFLAGS=-O2 build -tags=pebblegozstd -pgo=off ./harness/cmd/phantom ./harness/internal/gobench/githubaction golang.org/x/perf/cmd/benchstat
+	CGO_ENABLED=1 CGO_CFLAGS=-O2 build -tags=pebblegozstd -pgo=off ./harness/cmd/phantom ./harness/internal/command/githubaction golang.org/x/perf/cmd/benchstat
 	mkdir -p "$programs"
 	cp "$work"/{githubaction,benchstat,phantom} "$programs/"
 	echo built=true >>"$GITHUB_OUTPUT"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
-	"github.com/phantomdb/phantomdb/harness/internal/gobench"
+	"github.com/phantomdb/phantomdb/harness/internal/command/gobench"
 )
 
 // importPath is the argument by which go run starts this program.

@@ -20,8 +20,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
 	"github.com/phantomdb/phantomdb/harness/internal/node/admin"
-	"github.com/phantomdb/phantomdb/harness/internal/node/server"
-	"github.com/phantomdb/phantomdb/harness/internal/testbed"
+	"github.com/phantomdb/phantomdb/harness/internal/node/serve"
+	"github.com/phantomdb/phantomdb/harness/internal/study/testbed"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/query/backup"
 )
@@ -166,7 +166,7 @@ func TestLostFolderWithCertificate(t *testing.T) {
 	require.NoError(t, os.RemoveAll(filepath.Join(f.Dir, "node3")))
 	f.Nodes[2].Advertised = ""
 	f.Start(3)
-	time.Sleep(server.StatusTimeout) // for which nodes give the same answer about the cluster
+	time.Sleep(serve.StatusTimeout) // for which nodes give the same answer about the cluster
 	require.Contains(t, f.Nodes[2].Log.String(), "rejoining with an empty data directory")
 	require.NoError(t, f.AwaitReplicated(t.Context()))
 	f.Kill(2)

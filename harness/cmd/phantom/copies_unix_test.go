@@ -10,8 +10,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqlrows"
-	"github.com/phantomdb/phantomdb/harness/internal/dbcopy"
-	"github.com/phantomdb/phantomdb/harness/internal/testbed"
+	"github.com/phantomdb/phantomdb/harness/internal/study/dbcopy"
+	"github.com/phantomdb/phantomdb/harness/internal/study/testbed"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/diagnosis"
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/pgbench"
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/trace"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/pgbench"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/trace"
+	"github.com/phantomdb/phantomdb/harness/internal/explain/diagnosis"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 )

@@ -17,7 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness/internal/testbed"
+	"github.com/phantomdb/phantomdb/harness/internal/study/testbed"
 )
 
 // A faultLog records what a test has done to its nodes, which determines the errors that their clients may see.

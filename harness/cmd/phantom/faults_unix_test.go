@@ -23,7 +23,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/listhistory"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/listhistory"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/verify/isolation"
 )

@@ -2,7 +2,6 @@ package main
 
 import (
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -15,7 +14,7 @@ import (
 // The check of SmallBank finds payments that lose a cent on their way.
 func TestLoadFindsLostMoney(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile(filepath.Join("..", "..", "internal", "sqlload", "workload", "standard", "smallbank.load"))
+	text, err := os.ReadFile("../../internal/drive/workload/standard/smallbank.load")
 	require.NoError(t, err)
 	file := scriptFile(t, "bank.load", strings.NewReplacer("100000 * :scale", "200", "bal + 500 where", "bal + 499 where").Replace(string(text)))
 	at, _ := serving(t)

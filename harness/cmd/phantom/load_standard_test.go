@@ -2,7 +2,6 @@ package main
 
 import (
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -38,7 +37,7 @@ func TestStandardWorkloadsInProcess(t *testing.T) {
 func TestApplicationInClosedLoop(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()
-	text, err := os.ReadFile(filepath.Join("..", "..", "internal", "sqlload", "workload", "standard", "application.load"))
+	text, err := os.ReadFile("../../internal/drive/workload/standard/application.load")
 	require.NoError(t, err)
 	file := scriptFile(t, "application.load", strings.NewReplacer("10000 * :scale", "20", "products 1000", "products 5").Replace(string(text)))
 	at, _ := serving(t)

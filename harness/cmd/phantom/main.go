@@ -4,20 +4,20 @@ import (
 	"os"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
-	"github.com/phantomdb/phantomdb/harness/internal/gobench"
-	"github.com/phantomdb/phantomdb/harness/internal/gobench/validate"
+	"github.com/phantomdb/phantomdb/harness/internal/command/gobench"
+	"github.com/phantomdb/phantomdb/harness/internal/command/probe"
+	"github.com/phantomdb/phantomdb/harness/internal/command/processes"
+	"github.com/phantomdb/phantomdb/harness/internal/command/sqlgate"
+	"github.com/phantomdb/phantomdb/harness/internal/command/sqlload"
+	"github.com/phantomdb/phantomdb/harness/internal/command/tune"
+	"github.com/phantomdb/phantomdb/harness/internal/command/validate"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/node/admin"
-	"github.com/phantomdb/phantomdb/harness/internal/node/server"
+	"github.com/phantomdb/phantomdb/harness/internal/node/serve"
 	"github.com/phantomdb/phantomdb/harness/internal/node/sqlshell"
-	"github.com/phantomdb/phantomdb/harness/internal/processes"
-	"github.com/phantomdb/phantomdb/harness/internal/sqlgate"
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload"
-	"github.com/phantomdb/phantomdb/harness/internal/sqlload/probe"
-	"github.com/phantomdb/phantomdb/harness/internal/testbed"
-	"github.com/phantomdb/phantomdb/harness/internal/tune"
+	"github.com/phantomdb/phantomdb/harness/internal/study/testbed"
 )
 
 func main() {
@@ -30,7 +30,7 @@ func main() {
 func execute(c *cli.Console) int {
 	ctx, stop := cli.UntilInterrupt()
 	defer stop()
-	return commandLine().Dispatch(server.WithOwnProcess(ctx), c, os.Args[1:])
+	return commandLine().Dispatch(serve.WithOwnProcess(ctx), c, os.Args[1:])
 }
 
 // commandLine returns all commands, grouped by purpose.
@@ -46,7 +46,7 @@ func commandLine() *cli.CommandLine {
   {program} COMMAND -h           what a command does, with examples
 `,
 		Commands: slices.Concat(
-			cli.Group("Database", server.Command(), sqlshell.Command(), server.VersionCommand()),
+			cli.Group("Database", serve.Command(), sqlshell.Command(), serve.VersionCommand()),
 			cli.Group("Administration", admin.BackupCommand(), admin.RestoreCommand(), admin.UpgradeCommand(), admin.RemoveCommand(),
 				admin.RepairCommand(), admin.VerifyCommand(), admin.UserCommand(), admin.CertCommand(), probe.Command()),
 			cli.Group("Validation and load testing", validate.Command(processes.Measure), load,

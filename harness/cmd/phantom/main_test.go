@@ -15,7 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
-	"github.com/phantomdb/phantomdb/harness/internal/node/server"
+	"github.com/phantomdb/phantomdb/harness/internal/node/serve"
 )
 
 // commandVar makes this test binary the command, so that tests have processes of it. Such a
@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 		_ = flag.Set("test.parallel", "4")
 		harness.Main(m)
 	}
-	if role != "agent" && (role == "serve" || os.Getenv(commandVar) != commandInShell) && !slices.Contains(os.Args, "--"+server.TestFaultsFlag) && !slices.Contains(os.Args, "--"+server.TestLoadFlag) { // these read their input themselves
+	if role != "agent" && (role == "serve" || os.Getenv(commandVar) != commandInShell) && !slices.Contains(os.Args, "--"+serve.TestFaultsFlag) && !slices.Contains(os.Args, "--"+serve.TestLoadFlag) { // these read their input themselves
 		go func() {
 			_, _ = io.Copy(io.Discard, os.Stdin)
 			os.Exit(cli.StatusInterrupted)

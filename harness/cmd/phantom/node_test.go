@@ -23,7 +23,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
-	"github.com/phantomdb/phantomdb/harness/internal/node/server"
+	"github.com/phantomdb/phantomdb/harness/internal/node/serve"
 )
 
 // serving runs a node in this process and returns where it is reached. stop ends it as a signal
@@ -157,11 +157,11 @@ func TestServe(t *testing.T) {
 	require.Equal(t, http.StatusForbidden, code)
 
 	_, text := get(t, web+"/status.json", "")
-	var s server.Status
+	var s serve.Status
 	require.NoError(t, json.Unmarshal([]byte(text), &s), text)
 	require.EqualValues(t, 1, s.Node)
 	require.Len(t, s.Cluster.Nodes, 1)
-	require.NotContains(t, text, server.TestFaultsFlag)
+	require.NotContains(t, text, serve.TestFaultsFlag)
 
 	for _, c := range []struct {
 		args, says string

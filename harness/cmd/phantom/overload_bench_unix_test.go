@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/harness/internal/processes"
+	"github.com/phantomdb/phantomdb/harness/internal/command/processes"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
 )
 

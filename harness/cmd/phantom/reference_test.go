@@ -15,7 +15,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
-	"github.com/phantomdb/phantomdb/harness/internal/gobench"
+	"github.com/phantomdb/phantomdb/harness/internal/command/gobench"
 )
 
 const flagsIntroduction = `# Commands and flags

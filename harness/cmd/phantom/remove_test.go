@@ -14,7 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
-	"github.com/phantomdb/phantomdb/harness/internal/node/server"
+	"github.com/phantomdb/phantomdb/harness/internal/node/serve"
 )
 
 // A node that is removed ends by itself, and is no part of the database anymore. Nodes whose copies move first are removed by night, in
@@ -25,7 +25,7 @@ func TestRemove(t *testing.T) {
 	second, ended := serving(t, "--data", dir, "--join", first["listen"], "--new")
 	shownNodes := func() []cluster.NodeStatus {
 		_, text := get(t, "http://"+first["http"]+"/status.json", "")
-		var shown server.Status
+		var shown serve.Status
 		require.NoError(t, json.Unmarshal([]byte(text), &shown))
 		return shown.Cluster.Nodes
 	}
@@ -40,7 +40,7 @@ func TestRemove(t *testing.T) {
 	require.Contains(t, log, "node was removed from the cluster")
 	require.NotContains(t, log, "ERROR")
 	out, errs, code = phantom(t, clitest.NoGo, "serve", "--data", dir, "--listen", "127.0.0.1:0", "--sql", "127.0.0.1:0", "--http", "none")
-	require.Equal(t, server.StatusRemoved, code)
+	require.Equal(t, serve.StatusRemoved, code)
 	unit, err := os.ReadFile("deploy/phantomdb.service")
 	require.NoError(t, err)
 	require.Contains(t, string(unit), fmt.Sprintf("\nRestartPreventExitStatus=%d\n", code))

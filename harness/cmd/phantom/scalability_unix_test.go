@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness/internal/node/server"
+	"github.com/phantomdb/phantomdb/harness/internal/node/serve"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
@@ -54,7 +54,7 @@ func checkHotShard(f *testCluster) {
 	awaitBusiestShare := func(low, high float64) {
 		for deadline := time.Now().Add(time.Minute); ; time.Sleep(200 * time.Millisecond) { // only polling shows the load of the nodes
 			f.writeOnAllNodes("insert into events default values")
-			var status server.Status
+			var status serve.Status
 			_, text := get(f.t, "http://"+f.MetricsAddresses()()[0]+"/status.json", "")
 			require.NoError(f.t, json.Unmarshal([]byte(text), &status))
 			var busiest, all float64

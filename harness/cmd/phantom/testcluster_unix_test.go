@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/harness/internal/agent"
-	"github.com/phantomdb/phantomdb/harness/internal/testbed"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/agent"
+	"github.com/phantomdb/phantomdb/harness/internal/study/testbed"
 )
 
 const testClockBound = 100 * time.Millisecond

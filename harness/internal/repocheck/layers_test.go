@@ -1,6 +1,7 @@
 package repocheck_test
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -26,35 +27,26 @@ var layers = []string{"consensus", "cluster", "txn", "query", "root", "bench"}
 // benchPackages are the packages of the harness that may import all layers. The others import none, so
 // that the tests of every layer can use them without compiling the layers above.
 var benchPackages = []string{
-	"harness/target", "harness/scale", "harness/cmd",
-	"harness/internal/gobench", "harness/internal/node", "harness/internal/simulation", "harness/internal/testbed", "harness/internal/tune",
-	"harness/internal/processes", "harness/internal/dbcopy", "harness/internal/statmix", "harness/internal/sqlgate",
+	"harness/target", "harness/scale", "harness/cmd", "harness/internal/command", "harness/internal/study", "harness/internal/node",
+	"harness/internal/simulation", "harness/internal/drive/migration", "harness/internal/drive/schemadiff",
 }
 
-// harnessTiers orders the directories of harness/internal, the lowest first. Their packages may only import those of their own directory and
-// of earlier tiers. docs/internals/harness.md describes them.
-var harnessTiers = [][]string{
-	{"base"},
-	{"stats", "finding", "agent"},
-	{"slo", "paired", "page", "accounting"},
-	{"gobench", "sqlload", "node"},
-	{"testbed", "simulation"},
-	{"dbcopy"},
-	{"statmix"},
-	{"sqlgate", "processes"},
-	{"tune"},
-	{"repocheck"},
-}
+// harnessStages orders the directories of harness/internal, the lowest first. A package may only import its own stage and earlier ones.
+// docs/internals/harness.md describes them.
+var harnessStages = []string{"base", "present", "read", "judge", "drive", "explain", "node", "study", "command", "simulation", "repocheck"}
 
-// harnessTier returns the directory of harness/internal that has a package, and its position in harnessTiers. That is -1 if it has none.
-func harnessTier(dir string) (group string, tier int) {
+// harnessStage returns the directory of harness/internal that has a package, and its position in harnessStages. That is -1 if it has none.
+func harnessStage(dir string) (stage string, position int) {
 	rest, ok := strings.CutPrefix(dir, "harness/internal/")
 	if !ok {
 		return "", -1
 	}
-	group, _, _ = strings.Cut(rest, "/")
-	return group, slices.IndexFunc(harnessTiers, func(tier []string) bool { return slices.Contains(tier, group) })
+	stage, _, _ = strings.Cut(rest, "/")
+	return stage, slices.Index(harnessStages, stage)
 }
+
+// printersBelowCommands are the imports that still run upward, because their packages print.
+var printersBelowCommands = map[string]string{"compare": "report", "experiment": "gatepage", "versus": "loadoutput"}
 
 // accountPackage divides time among states. It imports only the standard library, and any package may import it.
 const accountPackage = "consensus/account"
@@ -77,14 +69,15 @@ type queryGroup struct {
 // describes its packages.
 var queryGroups = []queryGroup{
 	{"base", []string{"sqlstate", "internal/libm"}},
-	{"types", []string{"value", "function", "batch", "row", "parse"}},
-	{"schema", []string{"catalog", "system", "mirror"}},
-	{"planner", []string{"exec", "naive"}},
+	{"types", []string{"value", "row", "parse"}},
+	{"schema", []string{"catalog"}},
+	{"planner", nil},
+	{"executor", nil},
 	{"state", nil},
 	{"statement", []string{"backup"}},
 	{"query", []string{"."}},
 	{"pgwire", []string{"pgwire"}},
-	{"sqltest", []string{"corpus", "memory", "random", "slt", "tpch", "internal/costs"}},
+	{"sqltest", []string{"random", "internal/costs"}},
 }
 
 // queryGroupOf returns the position in queryGroups of a package's group, -1 if it has none.
@@ -104,7 +97,7 @@ func layerOf(dir string) (layer string, ok bool) {
 	case dir == ".":
 		return "root", true
 	case first == "harness":
-		if group, tier := harnessTier(dir); group != "" && tier < 0 {
+		if stage, position := harnessStage(dir); stage != "" && position < 0 {
 			return "", false
 		}
 		for _, pkg := range benchPackages {
@@ -140,12 +133,12 @@ func forbidden(from, to string, r role) string {
 	if r == outerTest || from == to || to == accountPackage {
 		return ""
 	}
-	fromGroup, fromTier := harnessTier(from)
-	if toGroup, toTier := harnessTier(to); r == code && fromGroup != "" && toGroup != "" && fromGroup != toGroup && fromTier <= toTier {
-		return fmt.Sprintf("%s is not in a higher tier than %s", fromGroup, toGroup)
+	if printersBelowCommands[path.Base(from)] == path.Base(to) {
+		return ""
 	}
-	if fromGroup == "gobench" && lower != "harness" && lower != "bench" {
-		return "benchgate links no layer of the database"
+	fromStage, own := harnessStage(from)
+	if toStage, other := harnessStage(to); r == code && fromStage != "" && own < other {
+		return fmt.Sprintf("stage %s is below %s", fromStage, toStage)
 	}
 	if lower == "harness" {
 		isTestSupport := from == "query/internal/sqltest" // only tests can import it
@@ -210,6 +203,17 @@ func (s source) role() role {
 	}
 }
 
+// imports returns the directories of the module that the file imports.
+func (s source) imports() (dirs []string) {
+	for _, spec := range s.file.Imports {
+		name, _ := strconv.Unquote(spec.Path.Value)
+		if dir, ours := strings.CutPrefix(name, module); ours {
+			dirs = append(dirs, cmp.Or(strings.TrimPrefix(dir, "/"), "."))
+		}
+	}
+	return dirs
+}
+
 // check returns all violations in a tree of sources.
 func check(tree []source) []string {
 	var problems []string
@@ -229,15 +233,7 @@ func check(tree []source) []string {
 			tested[s.dir] = true
 			mains[s.dir] = mains[s.dir] || callsHarnessMain(s)
 		}
-		for _, spec := range s.file.Imports {
-			name, _ := strconv.Unquote(spec.Path.Value)
-			to, ours := strings.CutPrefix(name, module)
-			if !ours {
-				continue
-			}
-			if to = strings.TrimPrefix(to, "/"); to == "" {
-				to = "."
-			}
+		for _, to := range s.imports() {
 			if why := forbidden(s.dir, to, s.role()); why != "" {
 				complain("%s/%s: imports %s: %s", s.dir, s.name, to, why)
 			}
@@ -341,14 +337,51 @@ func TestLayers(t *testing.T) {
 	}
 }
 
-// The listing of a group, and its doc.go, show a newcomer where to look.
-func TestQueryGroupsDescribeTheirPackages(t *testing.T) {
+// The listing of a group or a stage, and its doc.go, show a newcomer where to look.
+func TestGroupsDescribeTheirPackages(t *testing.T) {
 	for _, s := range parseTree(t) {
 		parts := strings.Split(s.dir, "/")
-		if len(parts) == 4 && s.name == "doc.go" && strings.HasPrefix(s.dir, "query/internal/") {
+		stage, _ := harnessStage(s.dir)
+		isGrouped := strings.HasPrefix(s.dir, "query/internal/") || (stage != "" && stage != "simulation")
+		if len(parts) == 4 && s.name == "doc.go" && isGrouped {
 			assert.Contains(t, read(t, path.Join(path.Dir(s.dir), "doc.go")), "//\t"+parts[3]+" ", "%s needs a line in its group's doc.go", s.dir)
 		}
 	}
+}
+
+// A name in the harness means one package, so that no import needs an alias. A directory with only a doc.go is never imported.
+func TestHarnessPackagesHaveUniqueNames(t *testing.T) {
+	dirs := map[string]string{}
+	for _, s := range parseTree(t) {
+		name := s.file.Name.Name
+		if s.role() != code || s.name == "doc.go" || name == "main" {
+			continue
+		}
+		other, isTaken := dirs[name]
+		if isTaken && other != s.dir && (strings.HasPrefix(other, "harness") || strings.HasPrefix(s.dir, "harness")) {
+			t.Errorf("%s and %s have one name", other, s.dir)
+		}
+		dirs[name] = s.dir
+	}
+}
+
+// So it builds in seconds, and without a C compiler.
+func TestBenchgateLinksNoLayer(t *testing.T) {
+	reached := []string{"harness/cmd/benchgate"}
+	for i := 0; i < len(reached); i++ {
+		for _, s := range parseTree(t) {
+			if s.dir != reached[i] || s.role() != code {
+				continue
+			}
+			for _, to := range s.imports() {
+				assert.True(t, strings.HasPrefix(to, "harness") || to == accountPackage, "%s/%s imports %s", s.dir, s.name, to)
+				if !slices.Contains(reached, to) {
+					reached = append(reached, to)
+				}
+			}
+		}
+	}
+	assert.Contains(t, reached, "harness/internal/judge/regression")
 }
 
 // TestLayersReject checks that every rule can fail, on trees with one wrong file.
@@ -364,7 +397,7 @@ func TestLayersReject(t *testing.T) {
 	for _, c := range []struct{ name, file, text, want string }{
 		{"down", "txn/doc.go", imports("txn", "cluster", "consensus", "consensus/raftlog"), ""},
 		{"up", "consensus/doc.go", imports("consensus", "cluster"), "consensus/doc.go: imports cluster: consensus is below cluster"},
-		{"up to the root", "query/exec/doc.go", imports("exec", "."), "query/exec/doc.go: imports .: query is below root"},
+		{"up to the root", "query/internal/executor/exec/doc.go", imports("exec", "."), "query/internal/executor/exec/doc.go: imports .: query is below root"},
 		{"past txn", "query/doc.go", imports("query", "consensus"), "query/doc.go: imports consensus: query imports only the codec of consensus"},
 		{"package to facade", "txn/hlc/doc.go", imports("hlc", "txn"), "txn/hlc/doc.go: imports txn: a package does not import the facade of its layer"},
 		{"above to facade", "txn/saga/doc.go", imports("saga", "txn", "txn/mvcc"), ""},
@@ -378,7 +411,7 @@ func TestLayersReject(t *testing.T) {
 		{"protocol to clock", "txn/internal/protocol/doc.go", imports("protocol", "txn/internal/clock"), "txn/internal/protocol/doc.go: imports txn/internal/clock: only the parts of txn above clock may use it"},
 		{"saga to protocol", "txn/saga/doc.go", imports("saga", "txn/internal/protocol"), "txn/saga/doc.go: imports txn/internal/protocol: only the parts of txn above protocol may use it"},
 		{"within a group and down", "query/internal/planner/binder/doc.go", imports("binder", "query/internal/planner/plan", "query/catalog"), ""},
-		{"public package up", "query/catalog/doc.go", imports("catalog", "query/exec"), "query/catalog/doc.go: imports query/exec: group schema is below planner"},
+		{"public package up", "query/catalog/doc.go", imports("catalog", "query/internal/executor/exec"), "query/catalog/doc.go: imports query/internal/executor/exec: group schema is below executor"},
 		{"group up", "query/internal/state/acl/doc.go", imports("acl", "query/internal/statement/ddl"), "query/internal/state/acl/doc.go: imports query/internal/statement/ddl: group state is below statement"},
 		{"part to session", "query/internal/statement/ddl/doc.go", imports("ddl", "query"), "query/internal/statement/ddl/doc.go: imports query: group statement is below query"},
 		{"session to test support", "query/doc.go", imports("query", "query/random"), "query/doc.go: imports query/random: group query is below sqltest"},
@@ -390,10 +423,8 @@ func TestLayersReject(t *testing.T) {
 		{"machine to host", "consensus/kv/doc.go", imports("kv", "consensus"), ""},
 		{"harness to layer", "harness/measure/doc.go", imports("measure", "consensus"), "harness/measure/doc.go: imports consensus: this package of the harness imports no layer"},
 		{"harness to bench", "harness/doc.go", imports("harness", "harness/target"), "harness/doc.go: imports harness/target: this package of the harness imports no layer"},
-		{"harness tier down", "harness/internal/sqlload/doc.go", imports("sqlload", "harness/internal/slo", "harness/internal/sqlload/workload"), ""},
-		{"harness tier up", "harness/internal/base/cli/doc.go", imports("cli", "harness/internal/stats"), "harness/internal/base/cli/doc.go: imports harness/internal/stats: base is not in a higher tier than stats"},
-		{"within a harness tier", "harness/internal/gobench/doc.go", imports("gobench", "harness/internal/sqlload"), "harness/internal/gobench/doc.go: imports harness/internal/sqlload: gobench is not in a higher tier than sqlload"},
-		{"benchmark tools to layer", "harness/internal/gobench/doc.go", imports("gobench", "txn"), "harness/internal/gobench/doc.go: imports txn: benchgate links no layer of the database"},
+		{"stage down", "harness/internal/drive/faults/doc.go", imports("faults", "harness/internal/judge/slo", "harness/internal/drive/workload"), ""},
+		{"stage up", "harness/internal/read/table/doc.go", imports("table", "harness/internal/judge/slo"), "harness/internal/read/table/doc.go: imports harness/internal/judge/slo: stage read is below judge"},
 		{"new harness directory", "harness/internal/extra/doc.go", imports("extra"), "harness/internal/extra: is in no layer of the table"},
 		{"bench to all", "harness/cmd/phantom/doc.go", imports("phantom", ".", "harness", "harness/target", "consensus"), ""},
 		{"layer to harness", "txn/doc.go", imports("txn", "harness/load"), "txn/doc.go: imports harness/load: the database does not link its benchmark harness"},

@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/harness/baseline"
-	"github.com/phantomdb/phantomdb/harness/gate"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
@@ -202,7 +202,7 @@ func TestModesKeepTheirBudgets(t *testing.T) {
 	f, err := os.Open(filepath.Join("testdata", "gate"))
 	require.NoError(t, err)
 	defer f.Close()
-	chosen, err := gate.ReadCases(f)
+	chosen, err := regression.ReadCases(f)
 	require.NoError(t, err)
 	require.Equal(t, []string{"PHANTOM_NODES=3", "PHANTOM_MATRIX=full"}, chosen.Environment)
 	require.LessOrEqual(t, len(chosen.Names), 14)

@@ -3,6 +3,8 @@
 // levels by, which are cycles of transactions that depend on each other, and reports
 // the cycle.
 //
+// It is not meant for applications, and can change in any release.
+//
 // # Histories
 //
 // A [Txn] has the operations of one transaction and their answers. Its operations are on lists, which are

@@ -4,7 +4,5 @@
 //	plan     rewrites the query, chooses the join order and the indexes, and distributes it over shards
 //	pruning  finds the partitions that one execution needs
 //
-// Two more packages belong to this group: query/exec runs plans, and query/naive is its oracle.
-//
 // They may import the groups schema, types and base.
 package planner

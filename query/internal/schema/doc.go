@@ -9,8 +9,8 @@
 //	opclass       index methods and operator classes
 //	inverted      the tokens and the search of a GIN index
 //	virtualtable  the interface of the system relations
-//
-// The public packages query/system, which has pg_catalog, and query/mirror, the column cache of tables, belong to this group too.
+//	system        pg_catalog and information_schema
+//	mirror        the column cache of tables
 //
 // They may import the groups types and base.
 package schema

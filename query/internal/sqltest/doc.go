@@ -7,7 +7,10 @@
 //	interleave    runs the steps of several sessions in a given order
 //	regress       runs PostgreSQL's regression files
 //	mutate        derives the seeds of fuzz targets
+//	corpus        compares the results of statements with PostgreSQL's
+//	memory        runs statements on tables in memory, in each mode of the executor
+//	slt           runs files of SQLite's sqllogictest
+//	tpch          generates tables like those of TPC-H
 //
-// The public packages query/corpus, query/memory, query/random, query/slt and query/tpch belong to this group too. So does
-// internal/costs, which cannot move: that would rename its benchmarks.
+// The packages query/random and query/internal/costs belong to this group too. A move would rename their benchmarks.
 package sqltest

@@ -1,6 +1,8 @@
 // Package types is the group of packages that implement SQL's data types, their functions and their syntax. Its center is the public
 // package query/value.
 //
+//	function    the built-in functions, operators and aggregates
+//	batch       rows as column vectors
 //	numeric     decimal numbers
 //	timezone    the IANA time zones
 //	jsonb       json and jsonb
@@ -14,7 +16,7 @@
 //	fuzzy       the extensions fuzzystrmatch and unaccent
 //	plpgsql     parses PL/pgSQL
 //
-// The public packages query/function, query/batch, query/row and query/parse belong to this group too.
+// The public packages query/row and query/parse belong to this group too.
 //
 // They may import the group base.
 package types

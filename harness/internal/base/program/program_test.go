@@ -10,7 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
-	"github.com/phantomdb/phantomdb/harness/results"
+	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
 func TestProgramCallsItselfAsTheUserCan(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/localhttp"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
-	"github.com/phantomdb/phantomdb/harness/internal/node/server"
+	"github.com/phantomdb/phantomdb/harness/internal/node/serve"
 )
 
 // adminAddressHint describes the address that phantom upgrade and phantom remove need.
@@ -30,7 +30,7 @@ func checkAdminAddress(address string) error {
 
 // callNode sends a request to the --http address of a node, and decodes the JSON reply into answer.
 func callNode(ctx context.Context, method, address, path string, login *url.Userinfo, answer any) error {
-	ctx, cancel := context.WithTimeout(ctx, server.AdminTimeout)
+	ctx, cancel := context.WithTimeout(ctx, serve.AdminTimeout)
 	defer cancel()
 	q, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, nil)
 	if err != nil {
@@ -76,7 +76,7 @@ func explainCallError(address string, err error) error {
 	case errors.As(err, &op) && op.Op == "dial":
 		return fmt.Errorf("cannot connect to %s: %w; check that the node is running, and that this is its --http address", address, op.Err)
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%s did not respond within %v: check the node's /readyz, or use another node", address, server.AdminTimeout)
+		return fmt.Errorf("%s did not respond within %v: check the node's /readyz, or use another node", address, serve.AdminTimeout)
 	}
 	return fmt.Errorf("%s sent no HTTP response: use the node's --http address (default port 7480), not that of --sql or --listen", address)
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
-	"github.com/phantomdb/phantomdb/harness/internal/node/server"
+	"github.com/phantomdb/phantomdb/harness/internal/node/serve"
 )
 
 // RemoveCommand returns the command phantom remove.
@@ -106,7 +106,7 @@ func RemoveNode(ctx context.Context, address string, login *url.Userinfo, node u
 
 // requestRemovalStep asks a node for the next step of a removal, or to cancel it.
 func requestRemovalStep(ctx context.Context, address string, login *url.Userinfo, node uint64, cancel bool) (left int, err error) {
-	var r server.Removal
+	var r serve.Removal
 	err = callNode(ctx, http.MethodPost, address, fmt.Sprintf("/remove?node=%d&cancel=%t", node, cancel), login, &r)
 	return r.Left, err
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/node/server"
+	"github.com/phantomdb/phantomdb/harness/internal/node/serve"
 )
 
 // UpgradeCommand returns the command phantom upgrade.
@@ -88,7 +88,7 @@ func printUpgrade(w io.Writer, u *cluster.Upgrade) {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NODE\tADDRESS\tSTATUS\tSUPPORTED FORMATS\tPROBLEM")
 	for _, n := range u.Nodes {
-		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\n", n.ID, n.Address, n.Condition, server.FormatRange(n.Formats.Min, n.Formats.Max), cmp.Or(n.Missing, "none"))
+		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\n", n.ID, n.Address, n.Condition, serve.FormatRange(n.Formats.Min, n.Formats.Max), cmp.Or(n.Missing, "none"))
 	}
 	_ = t.Flush() // an error means that the reader has gone
 	fmt.Fprintf(w, "\nThe cluster has storage format %d. ", u.Format)
@@ -96,5 +96,5 @@ func printUpgrade(w io.Writer, u *cluster.Upgrade) {
 		fmt.Fprintln(w, "It is up to date.")
 		return
 	}
-	fmt.Fprintln(w, server.RemainingSteps(u))
+	fmt.Fprintln(w, serve.RemainingSteps(u))
 }

@@ -12,10 +12,9 @@ import (
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/consensus/account"
-	"github.com/phantomdb/phantomdb/harness/internal/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/base/latencycodec"
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
+	"github.com/phantomdb/phantomdb/harness/internal/explain/accounting"
 	"github.com/phantomdb/phantomdb/harness/measure"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -70,7 +69,7 @@ type Reply struct {
 // Histogram decodes the latencies.
 func (r *Reply) Histogram() (*measure.Histogram, error) {
 	h := new(measure.Histogram)
-	return h, latencycodec.Unmarshal(r.Latency, h)
+	return h, h.Decode(r.Latency)
 }
 
 // patience is how long an operation may outlast its request.
@@ -169,6 +168,6 @@ func run(ctx context.Context, r *Request, clients []*client) *Reply {
 	}
 	running.Wait()
 	// The other clients have stopped while the last one finishes a slow merge.
-	reply.Elapsed, reply.Latency = min(clock.Now(), r.Length), latencycodec.Marshal(pool.Histogram())
+	reply.Elapsed, reply.Latency = min(clock.Now(), r.Length), pool.Histogram().Encode()
 	return &reply
 }

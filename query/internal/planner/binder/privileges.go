@@ -5,7 +5,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
-	"github.com/phantomdb/phantomdb/query/system"
+	"github.com/phantomdb/phantomdb/query/internal/schema/system"
 )
 
 // The binder checks no privileges. It records what a statement needs in Query.Needs, and the session checks that list when

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/phantomdb/phantomdb/query/internal/schema/system"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/system"
 )
 
 // typeKeywords are the names of types that the grammar translates, and that typeNames therefore lacks.

@@ -1,6 +1,6 @@
 package plan
 
-import "github.com/phantomdb/phantomdb/query/function"
+import "github.com/phantomdb/phantomdb/query/internal/types/function"
 
 const anyValueName = "any value"
 

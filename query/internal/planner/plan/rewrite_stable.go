@@ -3,7 +3,7 @@ package plan
 import (
 	"slices"
 
-	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/types/function"
 )
 
 // PostgreSQL calls a stable user-defined function for each row, and the function can tell: it may read a setting or a sequence that the

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/types/function"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

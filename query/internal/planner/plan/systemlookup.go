@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/function"
 	"github.com/phantomdb/phantomdb/query/internal/base/interrupt"
 	"github.com/phantomdb/phantomdb/query/internal/schema/virtualtable"
+	"github.com/phantomdb/phantomdb/query/internal/types/function"
 )
 
 // A catalog query names one table, and reaches its columns, types and indexes through joins. Sideways information passing turns that into

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/types/function"
 )
 
 var extensionFunctions = []string{

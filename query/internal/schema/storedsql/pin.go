@@ -8,7 +8,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/query/function"
+	"github.com/phantomdb/phantomdb/query/internal/types/function"
 )
 
 // PinnedName returns the name by which stored SQL calls a function.

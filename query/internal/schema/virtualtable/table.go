@@ -5,7 +5,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/query/batch"
+	"github.com/phantomdb/phantomdb/query/internal/types/batch"
 	"github.com/phantomdb/phantomdb/query/value"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/phantomdb/phantomdb/query/corpus"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/corpus"
 )
 
 const recordCommand = "go test ./query/internal/sqltest/answers -update"

@@ -11,8 +11,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/target/postgres"
-	"github.com/phantomdb/phantomdb/query/corpus"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest/answers"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest/corpus"
 )
 
 var (

@@ -4,8 +4,8 @@ import (
 	"cmp"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/schema/system"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
-	"github.com/phantomdb/phantomdb/query/system"
 )
 
 // A Viewer is a session that reads the statistics views, as far as their rows depend on it.

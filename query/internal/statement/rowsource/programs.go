@@ -3,11 +3,11 @@ package rowsource
 import (
 	"context"
 
-	"github.com/phantomdb/phantomdb/query/exec"
 	"github.com/phantomdb/phantomdb/query/internal/base/archive"
+	"github.com/phantomdb/phantomdb/query/internal/executor/exec"
+	"github.com/phantomdb/phantomdb/query/internal/schema/mirror"
 	"github.com/phantomdb/phantomdb/query/internal/statement/analyze"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
-	"github.com/phantomdb/phantomdb/query/mirror"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )

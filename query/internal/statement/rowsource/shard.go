@@ -5,10 +5,10 @@ import (
 	"context"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/batch"
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/exec"
-	"github.com/phantomdb/phantomdb/query/mirror"
+	"github.com/phantomdb/phantomdb/query/internal/executor/exec"
+	"github.com/phantomdb/phantomdb/query/internal/schema/mirror"
+	"github.com/phantomdb/phantomdb/query/internal/types/batch"
 	"github.com/phantomdb/phantomdb/txn"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
-	"github.com/phantomdb/phantomdb/query/exec"
+	"github.com/phantomdb/phantomdb/query/internal/executor/exec"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/schema/inheritance"
 	"github.com/phantomdb/phantomdb/query/internal/state/sqlerror"

@@ -1,0 +1,13 @@
+package check
+
+import (
+	"testing"
+
+	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/internal/command/benchtest"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }
+
+// phantom runs a command with a go command of the test.
+var phantom = benchtest.Program(CheckCommand(), CompareCommand(), ReportCommand(), BandsCommand())

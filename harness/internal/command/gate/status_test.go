@@ -1,0 +1,232 @@
+package gate
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/command/benchtest"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/threshold"
+)
+
+// newWorkScript returns sides without testdata/gate, with the benchmarks Work/k=0 and so on. They print base, except
+// those that head has a line for.
+func newWorkScript(t *testing.T, count int, base string, head map[string]string) *script {
+	s := newScript(t)
+	require.NoError(t, os.RemoveAll("head/testdata"))
+	var names []string
+	for k := range count {
+		names = append(names, fmt.Sprintf("Work/k=%d", k))
+	}
+	for _, side := range []string{"base", "head"} {
+		benchtest.Write(t, side+"/work_test.go", "package tiny\n\nfunc BenchmarkWork(b *testing.B) {}\n")
+		s.cases[side] = names
+	}
+	s.line = func(side, name string, _ int) string {
+		if side == "head" && head[name] != "" {
+			return head[name]
+		}
+		return base
+	}
+	return s
+}
+
+func readGateRecord(t *testing.T, file string) (r regression.Record) {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(text, &r))
+	return r
+}
+
+// A budget that is too short for all times still counts the allocations of every benchmark.
+func TestShortBudgetCountsEveryBenchmark(t *testing.T) {
+	head := map[string]string{}
+	for k := 20; k < 30; k++ {
+		head[fmt.Sprintf("Work/k=%d", k)] = "1000 ns/op 3 allocs/op"
+	}
+	s := newWorkScript(t, 30, "1000 ns/op 2 allocs/op", head)
+	synctest.Test(t, func(t *testing.T) {
+		s.before = func(int) { time.Sleep(499 * time.Millisecond) } // no pair ends with the budget
+		for _, args := range [][]string{{"--out", "chosen"}, {"--out", "named", "--bench", "Work"}} {
+			out, errs, status := s.gate(t.Context(), append(args, "--budget", "70s")...)
+			require.Equal(t, cli.StatusMiss, status, errs)
+			require.Contains(t, out, "\n10 regressed; times of 29 of 30 benchmarks left out\n")
+			require.Regexp(t, `(?m)^left out +ns/op `, out)
+			require.Regexp(t, `, 24 more: no time for enough pairs: --budget \d+m has time for every benchmark\n`, out)
+			require.Equal(t, regression.Coverage{Benchmarks: 30, TimesLeftOut: 29}, readGateRecord(t, args[1]+"/gate.json").Coverage)
+		}
+		page, err := os.ReadFile("named/summary.md")
+		require.NoError(t, err)
+		require.Contains(t, string(page), "<summary>29 left out</summary>")
+
+		clear(head)
+		out, _, status := s.gate(t.Context(), "--budget", "70s")
+		require.Equal(t, cli.StatusMissing, status)
+		require.Contains(t, out, "\nno regression seen; times of 22 of 30 benchmarks left out\n")
+		s.runs = 0
+		out, _, status = s.gate(t.Context(), "--budget", "70s", "--fail-on", "counters")
+		require.Zero(t, status)
+		require.Contains(t, out, "\nno counter regressed; times of 22 of 30 benchmarks left out\n")
+		require.Zero(t, s.runs, "a finished gate knows what it has left out")
+
+		start := time.Now()
+		out, _, status = s.gate(t.Context(), "--budget", "12s", "--fail-on", "counters")
+		require.Equal(t, cli.StatusMissing, status, "allocations were left out too")
+		require.Contains(t, out, "\nno regression seen; 18 of 30 benchmarks left out; times of 12 of 30 benchmarks left out\n")
+		require.InDelta(t, 12*time.Second, time.Since(start), float64(time.Second/2))
+	})
+}
+
+// The time for pairs goes to the benchmark whose first pair was slower, also after an interrupt.
+func TestShortBudgetPrefersSuspects(t *testing.T) {
+	s := newWorkScript(t, 30, "1000 ns/op", map[string]string{"Work/k=17": "2000 ns/op"})
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		s.before = func(run int) {
+			if time.Sleep(500 * time.Millisecond); run == 5 {
+				cancel()
+			}
+		}
+		_, errs, status := s.gate(ctx, "--budget", "70s")
+		require.Equal(t, cli.StatusInterrupted, status, errs)
+		out, errs, status := s.gate(t.Context(), "--budget", "70s")
+		require.Equal(t, cli.StatusMiss, status, errs)
+		require.Regexp(t, `(?m)^regress +ns/op .* Work/k=17$`, out)
+	})
+}
+
+// A binary that fails outside of its benchmarks, and a benchmark that skips itself, are part of the verdict.
+func TestUnlistedBenchmarksAreCounted(t *testing.T) {
+	s := newWorkScript(t, 1, "1000 ns/op", nil)
+	listStatus := 0
+	x := &bench{s.goTest, func(dir, file string) cli.GoTest {
+		return func(ctx context.Context, args, env []string, out io.Writer) (int, error) {
+			status, err := s.program(dir, file)(ctx, args, env, out)
+			if slices.Contains(args, "-test.v") {
+				fmt.Fprint(out, "--- SKIP: BenchmarkWork/k=0\n--- SKIP: BenchmarkServer\n") // the harness skips what it lists
+				status = listStatus
+			}
+			return status, err
+		}
+	}}
+	out, errs, status := x.gate(t.Context(), "base", "head", "--no-turns", "--pairs", "6")
+	require.Zero(t, status, errs)
+	require.Contains(t, errs, "since they skip themselves: example.com/tiny Server\n")
+	require.Contains(t, out, "\nnothing regressed; 1 benchmark skipped\n")
+
+	listStatus = 1
+	out, errs, status = x.gate(t.Context(), "base", "head", "--no-turns", "--pairs", "7", "--bench", "Work")
+	require.Equal(t, cli.StatusMissing, status, errs)
+	require.Contains(t, out, "\n*: both sides: status 1\n")
+}
+
+func TestMisspelledPackageIsRefused(t *testing.T) {
+	benchtest.TinyModule(t)
+	_, errs, status := (&bench{cli.ExecGo, cli.ExecProgram}).gate(t.Context(), "HEAD", "--packages", ".,./typo")
+	require.Equal(t, cli.StatusBadInput, status)
+	require.Contains(t, errs, "--packages ./typo: neither side has this package: ")
+}
+
+func TestGateFlagsThatDecide(t *testing.T) {
+	const base = "1000 ns/op 10 allocs/op 100 B/op 800 tps"
+	s := newWorkScript(t, 3, base, map[string]string{
+		"Work/k=0": strings.Replace(base, "1000", "1200", 1),
+		"Work/k=1": strings.Replace(base, "10 allocs/op 100", "11 allocs/op 120", 1),
+		"Work/k=2": strings.Replace(base, "800", "400", 1),
+	})
+	for _, c := range []struct {
+		flags  string // separated by "|"
+		status int
+		want   string
+	}{
+		{"--all", cli.StatusMiss, `(?s)regress +tps +800 +400 .*\n4 regressed\n`},
+		{"--threshold=Work/k=0 sec/op=25%,allocs/op=10%|--threshold=B/op=30%,Work/k=2=150%", cli.StatusOK, `\nnothing regressed\n$`},
+		{"--threshold=25%,Work/k=1 allocs/op=0%", cli.StatusMiss, `\n2 regressed\n.* --threshold='example.com/tiny Work/k=1 allocs/op=0%' `},
+		{"--threshold=allocs=0%", cli.StatusBadInput, `expected a unit \(ns/op, allocs/op, B/op, tps\), a benchmark \(Work/k=0, `},
+		{"--threshold=Put=20%", cli.StatusBadInput, `"Put=20%": matches nothing`},
+		{"--fail-on=times", cli.StatusBadInput, `expected all, cpu or counters`},
+		{"--fail-on=counters", cli.StatusMiss, `(?s)\nwarning +ns/op .*\n2 regressed; warnings for 2 of the times and rates\n`},
+		{"--fail-on=counters|--accept=Work/k=1 allocs/op a checksum", cli.StatusMiss, `(?s)^1 regressed; [^\n]*; worst: Work/k=1 B/op \+20.0 %\n\nverdict[^\n]*\nregress +B/op .*\n1 regressed; `},
+		{"--fail-on=counters|--accept=Work/k=1 alloc/op a checksum", cli.StatusMiss, `(?s)\n2 regressed; .*no benchmark that was compared has this name, or this unit`},
+		{"--fail-on=counters|--accept=Work/k=1 a checksum", cli.StatusOK, `\nno counter regressed but 2 accepted; warnings for 2 `},
+		{"--accept=Work/k=0 sec/op a|--accept=. Work/k=1 b|--accept=Work/* tps: c", cli.StatusOK, `\nnothing regressed but 4 accepted\n`},
+		{"--accept=Work/k=0", cli.StatusBadInput, `expected a benchmark and a reason`},
+	} {
+		out, errs, status := s.gate(t.Context(), append(strings.Split(c.flags, "|"), "--pairs", "6", "--confirm", "12")...)
+		require.Equal(t, c.status, status, "%s\n%s%s", c.flags, out, errs)
+		if strings.HasSuffix(c.want, "$") {
+			errs = ""
+		}
+		require.Regexp(t, c.want, out+errs, c.flags)
+	}
+}
+
+// The thresholds of a job may name benchmarks that this change cannot affect.
+func TestThresholdOfUnmeasuredBenchmark(t *testing.T) {
+	s := newWorkScript(t, 2, "1000 ns/op 5 depth", nil)
+	s.cases["base"] = s.cases["base"][:1]
+	out, errs, status := s.gate(t.Context(), "--pairs", "6", "--threshold", "Work/k=1=10%")
+	require.Zero(t, status, errs)
+	require.Contains(t, errs, "it may apply to a benchmark that has not run\n")
+	require.Contains(t, out, "\nnothing regressed; 1 unit without a known direction\n")
+}
+
+func TestVerdictNeverContradictsTheRows(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	kinds := []regression.Row{
+		{Verdict: regression.Equivalent}, {Verdict: regression.New}, {Verdict: regression.Gone}, {Verdict: regression.Invalid}, {Verdict: regression.Inconclusive, LeftOut: true},
+		{Unit: "ns/op", Class: regression.Time, Pairs: 1, Verdict: regression.Inconclusive, LeftOut: true},
+		{Unit: "errors/op", Class: regression.Counter, Pairs: 6, Verdict: regression.Equivalent},
+	}
+	for _, r := range []regression.Row{{Unit: "ns/op", Class: regression.Time, Pairs: 6}, {Unit: "allocs/op", Class: regression.Counter, Pairs: 6}} {
+		for _, r.Verdict = range []regression.Verdict{regression.Equivalent, regression.Equivalent, regression.Improve, regression.Regress, regression.Unstable, regression.Inconclusive} {
+			kinds = append(kinds, r)
+		}
+		r.Unconfirmed = true
+		kinds = append(kinds, r)
+	}
+	for range 3000 {
+		s := &gateSpec{strict: random.IntN(4) == 0, failOn: []threshold.FailOn{threshold.FailOnAll, threshold.FailOnCounters}[random.IntN(2)]}
+		r := &regression.Record{}
+		for i := range 1 + random.IntN(3) {
+			row := kinds[random.IntN(len(kinds))]
+			row.Benchmark = fmt.Sprint(i)
+			r.Rows = append(r.Rows, &row)
+		}
+		conclude(r, s)
+		has := func(is func(*regression.Row) bool) bool {
+			return slices.ContainsFunc(r.Rows, func(x *regression.Row) bool {
+				return (s.failOn == threshold.FailOnAll || x.Class != regression.Time) && is(x)
+			})
+		}
+		regressed := has(func(x *regression.Row) bool { return x.Verdict == regression.Regress })
+		undecided := has(func(x *regression.Row) bool {
+			return x.Verdict == regression.Inconclusive || x.Verdict == regression.Unstable
+		})
+		unjudged := has(func(x *regression.Row) bool {
+			return x.LeftOut || x.Unconfirmed || x.Verdict == regression.Gone || x.Verdict == regression.Invalid
+		})
+		measured := slices.ContainsFunc(r.Rows, func(x *regression.Row) bool { return x.Pairs > 0 })
+		passed := has(func(x *regression.Row) bool {
+			return (x.Verdict == regression.Equivalent || x.Verdict == regression.Improve) && (x.Pairs > 0) == measured && x.Unit != "errors/op"
+		})
+		require.Equal(t, regressed, r.Status == cli.StatusMiss, r.Sentence)
+		require.Equal(t, regressed, len(r.Sentence) > 1 && strings.HasPrefix(r.Sentence[1:], " regressed"), r.Sentence)
+		require.Equal(t, passed && !regressed && !unjudged && (!s.strict || !undecided), r.Status == cli.StatusOK, r.Sentence)
+		allClear := strings.HasPrefix(r.Sentence, "nothing regressed") || strings.HasPrefix(r.Sentence, "no counter regressed")
+		require.Equal(t, r.Status == cli.StatusOK && !undecided, allClear, r.Sentence)
+	}
+}

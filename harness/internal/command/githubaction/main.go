@@ -1,0 +1,156 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+)
+
+func main() {
+	if len(os.Args) < 3 {
+		fmt.Fprintln(os.Stderr, "githubaction: expected what fails the job, and a directory of results")
+		os.Exit(cli.StatusBadInput)
+	}
+	status, err := reportGate(os.Stdout, os.Getenv, os.Args[1], os.Args[2], strings.Join(os.Args[3:], ""))
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "githubaction:", err)
+		status = cli.StatusBadInput
+	}
+	os.Exit(status)
+}
+
+// reportGate reports the result of the gate in a folder to GitHub Actions: annotations on out, the step's summary and
+// its outputs. It rewrites summary.md in the folder, and returns the step's exit status. failOn says what fails it.
+// prefix precedes the file name in annotations.
+func reportGate(out io.Writer, getenv func(string) string, failOn, folder, prefix string) (int, error) {
+	log, err := publishLog(filepath.Join(folder, "log.txt"), getenv)
+	if err != nil {
+		return 0, err
+	}
+	record, err := readRecord[regression.Record](filepath.Join(folder, "gate.json"))
+	if err != nil {
+		return 0, err
+	}
+	ofSQL, err := readRecord[sqlRecord](filepath.Join(folder, "versus.json"))
+	if err != nil {
+		return 0, err
+	}
+	summary := filepath.Join(folder, "summary.md")
+	v := verdict{failOn: failOn, prefix: prefix}
+	switch {
+	case ofSQL != nil:
+		record = &regression.Record{Status: ofSQL.Status}
+		v.judgeSQL(ofSQL)
+	case record == nil:
+		if err := os.WriteFile(summary, []byte(unmeasuredSummary(log)), 0o666); err != nil {
+			return 0, err
+		}
+		record = &regression.Record{Status: cli.StatusBadInput}
+		v.setUnmeasured(log)
+	default:
+		v.judge(record)
+	}
+	for _, line := range v.annotations() {
+		fmt.Fprintln(out, line)
+	}
+	text, err := os.ReadFile(summary)
+	if err != nil {
+		return 0, err
+	}
+	// The command in it is for other machines.
+	text = outFlag.ReplaceAll(text, nil)
+	if table, _ := os.ReadFile(filepath.Join(folder, "benchstat.txt")); len(table) > 0 { // there is none without pairs
+		text = append(text, benchstatSection(string(table))...)
+	}
+	if err := os.WriteFile(summary, text, 0o666); err != nil {
+		return 0, err
+	}
+	outputs := fmt.Sprintf("status=%d\nsummary=%s\nfolder=%s\n", record.Status, summary, folder)
+	return v.status, errors.Join(
+		appendTo(getenv("GITHUB_STEP_SUMMARY"), truncateSummary(string(text)+v.warningNote())),
+		appendTo(getenv("GITHUB_OUTPUT"), outputs))
+}
+
+// publishLog returns the log of the gate, and rewrites it for the artifact. GitHub hides secrets only in its own log, and an error about an
+// input repeats that input. There is no log if the action had nothing to judge.
+func publishLog(file string, getenv func(string) string) (string, error) {
+	text, err := os.ReadFile(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	} else if err != nil {
+		return "", err
+	}
+	log := publish.Message(string(text), getenv("BENCHGATE_ARGS"), getenv("BENCHGATE_PREPARE"), getenv("BENCHGATE_MIGRATE"), getenv("BENCHGATE_MIGRATE_ENV"))
+	return log, os.WriteFile(file, []byte(log), 0o666)
+}
+
+// outFlag matches the --out that gate.sh gives a gate, in this job or in a shard.
+var outFlag = regexp.MustCompile(` --out=\S+/benchgate\.\w+/results\b`)
+
+// maxTableBytes bounds benchstat's table, so that it fits into a comment of 65,536 characters beside the verdict.
+const maxTableBytes = 30_000
+
+// benchstatSection returns benchstat's output as Markdown. It is indented, because a benchmark's name could end a fenced block.
+func benchstatSection(table string) string {
+	var s strings.Builder
+	s.WriteString("\n### benchstat\n\nThe same runs, compared without pairing them. This does not affect the verdict.\n\n")
+	for line := range strings.Lines(table) {
+		if s.Len()+len(line) > maxTableBytes {
+			return s.String() + "\nThe artifact of this run has the rest.\n"
+		}
+		s.WriteString("    " + line)
+	}
+	return s.String()
+}
+
+// readRecord reads the JSON of a gate. It returns nil if that has not run, or has ended before its verdict.
+func readRecord[T regression.Record | sqlRecord](file string) (*T, error) {
+	text, err := os.ReadFile(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	r := new(T)
+	if err := json.Unmarshal(text, r); err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	return r, nil
+}
+
+// maxSummaryBytes is GitHub's limit for the summary of a step, less space for the last line. GitHub drops a longer
+// summary entirely.
+const maxSummaryBytes = 1<<20 - 200
+
+// truncateSummary truncates a summary that exceeds GitHub's limit, at the end of a line.
+func truncateSummary(text string) string {
+	if len(text) <= maxSummaryBytes {
+		return text
+	}
+	text = text[:maxSummaryBytes]
+	return text[:strings.LastIndexByte(text, '\n')+1] + "\n\nThe artifact of this run has the rest.\n"
+}
+
+// appendTo appends text to a file. It does nothing without a file name, as outside of GitHub Actions.
+func appendTo(file, text string) error {
+	if file == "" {
+		return nil
+	}
+	f, err := os.OpenFile(file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o666)
+	if err != nil {
+		return err
+	}
+	_, err = io.WriteString(f, text)
+	return errors.Join(err, f.Close())
+}

@@ -1,0 +1,176 @@
+package main
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/measure"
+)
+
+// A verdict is the result of a gate for a CI job.
+type verdict struct {
+	failOn, prefix string
+
+	status           int
+	errors, warnings []annotation
+	timesWarned      bool
+}
+
+// An annotation is a text with its place in the repository, as far as that is known.
+type annotation struct {
+	text, file string
+	line       int
+}
+
+// judge records each regressed, unconfirmed, invalid or missing row that is not accepted, what was left out, and the blind files.
+// The gate has marked the rows that only warn. The other rows fail the job if they have regressed, were left out, leave a CPU cost
+// open or belong to a benchmark that fails, and with failOn "all" in any case. Blind files fail it too.
+func (v *verdict) judge(r *regression.Record) {
+	add := func(a annotation, fails bool) {
+		if a.file == "" && len(r.Changed) == 1 {
+			a.file = r.Changed[0]
+		}
+		if !fails || v.failOn == "never" {
+			v.warnings = append(v.warnings, a)
+			return
+		}
+		v.errors, v.status = append(v.errors, a), r.Status
+	}
+	// One annotation counts the rows that were left out. It comes first, since GitHub shows few.
+	if slices.ContainsFunc(r.Rows, func(row *regression.Row) bool { return row.LeftOut && row.Accepted == "" }) {
+		fails := slices.ContainsFunc(r.Rows, func(row *regression.Row) bool { return row.LeftOut && row.Accepted == "" && !row.Warning })
+		add(annotation{text: strings.Join(r.Coverage.Gaps(), "; ")}, fails)
+	}
+	for _, row := range regression.WorstFirst(r.Rows) {
+		isMissing := row.Verdict == regression.Gone || row.Verdict == regression.Invalid
+		if row.Accepted == "" && (row.Verdict == regression.Regress || isMissing || row.Unconfirmed || row.Undecided) {
+			isCPUCost := row.Undecided || row.Class == regression.CPU || row.Unit == regression.Instructions || (row.Unconfirmed && !row.Class.IsCount())
+			isBroken := row.Verdict == regression.Invalid && row.Unit == "" // a row with a unit only lacks pairs
+			alwaysFails := row.Verdict == regression.Regress || isCPUCost || isBroken
+			add(annotate(row, r.Causes), !row.Warning && (v.failOn == "all" || alwaysFails))
+			v.timesWarned = v.timesWarned || (row.Warning && row.Verdict == regression.Regress)
+		}
+	}
+	// They come last, so that many of them do not hide a regression.
+	for _, f := range r.Files {
+		if f.Blind {
+			add(annotation{text: f.Name + " has changed but was not measured: " + f.Why, file: f.Name}, r.Status != cli.StatusOK)
+		}
+	}
+	if r.Status != cli.StatusOK && len(v.errors)+len(v.warnings) == 0 {
+		add(annotation{text: r.Sentence}, v.failOn == "all") // no row is to blame: nothing could be compared
+	}
+}
+
+// annotate describes a row at the line of its likeliest culprit.
+func annotate(row *regression.Row, causes []regression.Cause) annotation {
+	for _, c := range causes {
+		if c.Package == row.Package && c.Benchmark == row.Benchmark && len(c.Culprits) > 0 {
+			if first := c.Culprits[0]; first.Changed || first.Head > first.Base { // otherwise the changed file says more
+				return annotation{describeRow(row) + "\n" + first.String(), first.File, first.Line}
+			}
+		}
+	}
+	return annotation{text: describeRow(row)}
+}
+
+// describeRow describes a row that is worse or inconclusive.
+func describeRow(row *regression.Row) string {
+	name := row.Benchmark
+	if row.Package != "" {
+		name += " (" + row.Package + ")"
+	}
+	switch {
+	case row.Undecided:
+		return "the CPU cost of " + name + " has no verdict: raise the budget or the threshold"
+	case (row.Pairs == 0 || row.Verdict == regression.Invalid) && row.Note != "":
+		return fmt.Sprintf("%s is %s: %s", name, row.Verdict, truncateNote(row.Note))
+	case row.Pairs == 0:
+		return fmt.Sprintf("%s is %s", name, row.Verdict)
+	}
+	text := fmt.Sprintf("%s of %s: %s to %s", row.Unit, name, measure.Human(row.Base, row.Unit), measure.Human(row.Head, row.Unit))
+	if row.Base > 0 {
+		text += ", " + row.Change()
+	}
+	if row.Verdict != regression.Regress {
+		text += " but not significantly"
+	}
+	return text
+}
+
+// maxNoteLines bounds a note in an annotation. The stacks of a benchmark that hangs can have thousands of lines.
+const maxNoteLines = 20
+
+// truncateNote returns the beginning of a note, which has the message and the innermost frames.
+func truncateNote(note string) string {
+	lines := strings.Split(strings.TrimSpace(note), "\n")
+	if len(lines) > maxNoteLines {
+		lines = append(lines[:maxNoteLines], "gate.json in the artifact of this run has the rest")
+	}
+	return strings.Join(lines, "\n")
+}
+
+// warningNote returns a note that explains why a regression of times did not fail the job, "" if there was none.
+func (v *verdict) warningNote() string {
+	if !v.timesWarned {
+		return ""
+	}
+	times := "Times"
+	if v.failOn == "cpu" {
+		times = "Percentiles and custom metrics"
+	}
+	return "\n" + times + " only warn here, since other jobs share the machine. `benchgate gate HEAD --equal` in a job shows which effects it can detect; `fail-on: all` makes them fail.\n"
+}
+
+// setUnmeasured sets the verdict for a gate that ended early, from its log.
+func (v *verdict) setUnmeasured(log string) {
+	v.status = cli.StatusBadInput
+	v.errors = []annotation{{text: textfmt.LastLines(log, 10)}}
+}
+
+// unmeasuredSummary returns the summary of a gate that ended early.
+func unmeasuredSummary(log string) string {
+	fence := "```"
+	for strings.Contains(log, fence) {
+		fence += "`"
+	}
+	return fmt.Sprintf("## Performance gate: nothing was measured\n\n%s\n%s\n%[1]s\n", fence, textfmt.LastLines(log, 40))
+}
+
+// maxAnnotations is how many annotations of one kind GitHub shows for a step.
+const maxAnnotations = 10
+
+// annotations returns the annotations as GitHub workflow commands.
+func (v *verdict) annotations() (list []string) {
+	for _, kind := range []struct {
+		name  string
+		texts []annotation
+	}{{"error", v.errors}, {"warning", v.warnings}} {
+		texts := kind.texts
+		if more := len(texts) - maxAnnotations; more > 0 {
+			texts = append(texts[:maxAnnotations-1:maxAnnotations-1], annotation{text: fmt.Sprintf("%d more: the summary of the job has all", more+1)})
+		}
+		for _, a := range texts {
+			properties := " title=benchgate"
+			if a.file != "" {
+				properties += ",file=" + property.Replace(path.Join(v.prefix, a.file))
+			}
+			if a.line > 0 {
+				properties += fmt.Sprint(",line=", a.line)
+			}
+			list = append(list, "::"+kind.name+properties+"::"+message.Replace(a.text))
+		}
+	}
+	return list
+}
+
+// Escaping keeps the content of a workflow command from ending it.
+var (
+	message  = strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A")
+	property = strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A", ":", "%3A", ",", "%2C")
+)

@@ -1,0 +1,147 @@
+package loadoutput
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/phantomdb/phantomdb/harness/internal/present/finding"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
+	"github.com/phantomdb/phantomdb/harness/internal/read/statementtimes"
+	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
+	"github.com/phantomdb/phantomdb/harness/measure"
+)
+
+// loadTable returns a table with a row for each measurement, and for each kind of transaction in it.
+func loadTable(r *loadresult.Result) *cli.Table {
+	t := &cli.Table{Head: []string{"load", "asked", "done", "p50", "p95", "p99", "max", "failed", ""}, Right: []bool{false, true, true, true, true, true, true, true, false}}
+	quantiles := slices.Clone(shownQuantiles)
+	if r.Load.Shape == loadresult.Terminals { // TPC-C limits the p90
+		t.Head[slices.Index(t.Head, "p95")], quantiles[1] = "p90", 0.9
+	}
+	for _, run := range r.Measurements {
+		addRows(r, t, run, quantiles)
+	}
+	return t
+}
+
+// addRows adds a row for a measurement, and one for each kind of transaction if there are several.
+func addRows(r *loadresult.Result, t *cli.Table, run loadresult.Measurement, quantiles []float64) {
+	x := run.Result
+	v := r.JudgeRow(run)
+	asked := ""
+	if x.Lag != nil {
+		asked = loadtest.FormatRate(x.OfferedRate())
+	}
+	row := func(name, asked string, h *measure.Histogram, failed int64, remark cli.Cell) {
+		latencies := make([]string, len(quantiles)+1)
+		if h.Count() > 0 && x.Invalid == "" {
+			latencies = append(percentileTexts(h, quantiles), loadtest.FormatDuration(h.Max()))
+		}
+		texts := slices.Concat([]string{name, asked, loadtest.FormatRate(float64(h.Count()) / max(x.Elapsed.Seconds(), 1e-9))}, latencies, []string{countText(failed)})
+		t.Add(append(plainCells(texts), remark)...)
+	}
+	row(r.RowName(run), asked, x.Latency, x.Unsuccessful(), cli.Text(v.Remark, paints[v.State]))
+	if len(x.Kinds) <= 1 {
+		return
+	}
+	shown, others := splitKinds(len(x.Kinds), func(i int) (int64, float64) {
+		k := x.Kinds[i]
+		return k.Failed, k.Latency.Mean() * float64(k.Latency.Count())
+	})
+	for _, i := range shown {
+		k := x.Kinds[i]
+		row("  "+k.Name, "", k.Latency, k.Failed, cli.Text(sqlOf(&r.Load, k.Name), cli.Plain))
+	}
+	if len(others) > 0 {
+		sum := loadtest.KindResult{Latency: new(measure.Histogram)}
+		for _, i := range others {
+			sum.Latency.Merge(x.Kinds[i].Latency)
+			sum.Failed += x.Kinds[i].Failed
+		}
+		row(fmt.Sprintf("  %d others", len(others)), "", sum.Latency, sum.Failed, cli.Text("--json has each", cli.Plain))
+	}
+}
+
+// A table shows up to maxKinds kinds of transactions in their order, which covers the standard workloads, or else the topKinds.
+const maxKinds, topKinds = 32, 20
+
+// splitKinds returns the indexes of the kinds that get a row, and of the others. Failures rank first, and then the total time.
+func splitKinds(n int, cost func(kind int) (failed int64, nanos float64)) (shown, others []int) {
+	all, failed, nanos := make([]int, n), make([]int64, n), make([]float64, n)
+	for i := range all {
+		all[i] = i
+		failed[i], nanos[i] = cost(i)
+	}
+	if n <= maxKinds {
+		return all, nil
+	}
+	slices.SortStableFunc(all, func(a, b int) int { return cmp.Or(cmp.Compare(failed[b], failed[a]), cmp.Compare(nanos[b], nanos[a])) })
+	return all[:topKinds], all[topKinds:]
+}
+
+// sqlOf returns the statement of a script for the end of its row, or "" if it has several.
+func sqlOf(l *loadresult.Load, script string) string {
+	const characters = 56
+	return statementtimes.Key{Text: l.SQL[script]}.Short(characters)
+}
+
+// shownQuantiles are those of the tables.
+var shownQuantiles = []float64{0.5, 0.95, 0.99}
+
+// percentileTexts returns some quantiles of latencies. One is "" if there are too few for it.
+func percentileTexts(h *measure.Histogram, quantiles []float64) []string {
+	texts := make([]string, len(quantiles))
+	for i, q := range quantiles {
+		if h.Count() >= measure.MinCount(q) {
+			texts[i] = loadtest.FormatDuration(h.Quantile(q))
+		}
+	}
+	return texts
+}
+
+// countText returns a count for a table, in which 0 is blank.
+func countText(n int64) string {
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprint(n)
+}
+
+func plainCells(texts []string) (cells []cli.Cell) {
+	for _, text := range texts {
+		cells = append(cells, cli.Text(text, cli.Plain))
+	}
+	return cells
+}
+
+// shownCharacters bounds the text of a statement in a table.
+const shownCharacters = 70
+
+// statementTable returns a row for each statement, nil if there are none.
+func statementTable(r *loadresult.Result) *cli.Table {
+	all := r.Statements
+	if len(all) == 0 {
+		return nil
+	}
+	t := &cli.Table{Head: []string{"statement", "count", "avg", "p50", "p95", "p99", "time", "failed", ""}, Right: []bool{false, true, true, true, true, true, true, true, false}}
+	total := max(statementtimes.Sum(all), 1)
+	for _, s := range all {
+		texts := slices.Concat(
+			[]string{s.Place(), fmt.Sprint(s.Count), loadtest.FormatDuration(s.Mean())}, percentileTexts(s.Latency, shownQuantiles),
+			[]string{fmt.Sprintf("%.1f %%", 100*float64(s.Total)/float64(total)), countText(s.Failed), s.Short(shownCharacters)})
+		t.Add(plainCells(texts)...)
+	}
+	return t
+}
+
+// writeProfile prints the statements and the advice.
+func writeProfile(r *loadresult.Result, c *cli.Console, showsStatements bool) {
+	if t := statementTable(r); t != nil && showsStatements {
+		fmt.Fprintln(c.Out)
+		t.Write(c, c.Out)
+	}
+	finding.Print(c, finding.Rows(r.Advice, 1))
+}

@@ -1,0 +1,12 @@
+package planning
+
+import (
+	"testing"
+
+	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/internal/command/benchtest"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }
+
+var phantom = benchtest.Program(Command(nil))

@@ -1,0 +1,248 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
+)
+
+// scalePackage has the benchmarks of large clusters in virtual time.
+const scalePackage = module + "/harness/scale"
+
+// A scalingStudy has the curves of a benchmark over the number of nodes.
+type scalingStudy struct {
+	Benchmark string `json:"benchmark"`
+	IsModel   bool   `json:"model,omitempty"`
+	// Method says what the efficiency compares.
+	Method string         `json:"method"`
+	Curves []scalingCurve `json:"curves"`
+}
+
+// A scalingCurve has the cases that differ only in their number of nodes.
+type scalingCurve struct {
+	Name   string         `json:"name"`
+	Points []scalingPoint `json:"points"` // by growing size
+}
+
+type scalingPoint struct {
+	Case       string  `json:"case"` // its ID
+	Nodes      int     `json:"nodes"`
+	Efficiency float64 `json:"efficiency"` // 1 is linear
+}
+
+// isModel reports whether a case is simulated.
+func isModel(name string) bool { return slices.Contains(strings.Split(name, "/"), "time=virtual") }
+
+// splitNodes returns the name of a case without its key nodes, and the value of that key, 0 if it has none.
+func splitNodes(name string) (family string, nodes int) {
+	parts := slices.DeleteFunc(strings.Split(name, "/"), func(part string) bool {
+		text, ok := strings.CutPrefix(part, "nodes=")
+		if n, err := strconv.Atoi(text); ok && err == nil && n > 0 {
+			nodes = n
+			return true
+		}
+		return false
+	})
+	return strings.Join(parts, "/"), nodes
+}
+
+// sortBySize puts the cases that differ only in their number of nodes together, the smallest first. They run in another order.
+func sortBySize(cases []Case) {
+	type place struct{ family, nodes int }
+	firsts, places := map[string]int{}, map[string]place{}
+	for i, c := range cases {
+		family, nodes := splitNodes(c.Name)
+		if _, ok := firsts[family]; !ok || nodes == 0 {
+			firsts[family] = i
+		}
+		places[c.ID] = place{firsts[family], nodes}
+	}
+	slices.SortStableFunc(cases, func(a, b Case) int {
+		return cmp.Or(places[a.ID].family-places[b.ID].family, places[a.ID].nodes-places[b.ID].nodes)
+	})
+}
+
+// addScaling adds the studies of scaling: first those on processes, then the model. In other benchmarks the nodes share their CPUs, so that the
+// throughput says nothing about scaling.
+func (m *Model) addScaling() {
+	for _, want := range []struct{ pkg, name string }{
+		{benchtext.ProcessPackage, benchtext.ProcessScaleOut}, {scalePackage, "Scaling"},
+	} {
+		for _, f := range m.Floors {
+			for i := range f.Benchmarks {
+				if x := &f.Benchmarks[i]; x.Package == want.pkg && x.Name == want.name {
+					if s := studyOf(x); len(s.Curves) > 0 {
+						m.Scaling = append(m.Scaling, s)
+					}
+				}
+			}
+		}
+	}
+}
+
+// studyOf returns the curves of a benchmark that have at least two sizes. Its cases are sorted by size.
+func studyOf(x *Benchmark) scalingStudy {
+	s := scalingStudy{Benchmark: x.Name, IsModel: isModel(x.Cases[0].Name)}
+	unit, isRelative := "ops/s", true
+	perNode := func(v, nodes float64) float64 { return v / nodes }
+	s.Method = "A simulation in virtual time, with a machine for each node. Efficiency is the throughput per node, relative to the smallest cluster."
+	if x.Name == benchtext.ProcessScaleOut {
+		unit, isRelative, perNode = "efficiency", false, func(v, _ float64) float64 { return v }
+		s.Method = "Saturated processes. Efficiency compares the busiest node's CPU time per operation with that in clusters of three, which run at the same time."
+	}
+	for _, c := range x.Cases {
+		_, nodes := splitNodes(c.Name)
+		q, ok := c.Get(unit)
+		if nodes == 0 || !ok || q.Median <= 0 || math.IsInf(q.Median, 0) || math.IsNaN(q.Median) {
+			continue
+		}
+		name := cmp.Or(curveName(c.Label), s.kind())
+		i := slices.IndexFunc(s.Curves, func(c scalingCurve) bool { return c.Name == name })
+		if i < 0 {
+			i, s.Curves = len(s.Curves), append(s.Curves, scalingCurve{Name: name})
+			if !isRelative { // the reference is the curve's first size
+				s.Curves[i].Points = []scalingPoint{{c.ID, 3, 1}}
+			}
+		}
+		s.Curves[i].Points = append(s.Curves[i].Points, scalingPoint{c.ID, nodes, perNode(q.Median, float64(nodes))})
+	}
+	s.Curves = slices.DeleteFunc(s.Curves, func(c scalingCurve) bool { return len(c.Points) < 2 })
+	for _, c := range s.Curves {
+		if smallest := c.Points[0].Efficiency; isRelative {
+			for i := range c.Points {
+				c.Points[i].Efficiency /= smallest
+			}
+		}
+	}
+	return s
+}
+
+// curveName returns the label of a case in words and without its size, such as "hashed tables, reads".
+func curveName(label string) string {
+	var words []string
+	for _, part := range strings.Fields(label) {
+		switch key, value, _ := strings.Cut(part, "="); key {
+		case "nodes":
+		case "mix", "load":
+			words = append(words, value)
+		case "tables":
+			words = append(words, value+" tables")
+		default:
+			words = append(words, part)
+		}
+	}
+	return strings.Join(words, ", ")
+}
+
+// kind says where the numbers come from.
+func (s scalingStudy) kind() string {
+	if s.IsModel {
+		return "model"
+	}
+	return "measured"
+}
+
+// The geometry of a chart of scaling, in the units of its view box.
+const (
+	scalingLeft, scalingRight = 38.0, 408.0
+	scalingTop, scalingBottom = 10.0, 206.0
+)
+
+// A scalingChart is a study as the page draws it, without scripts: the capacity in nodes over the number of nodes.
+type scalingChart struct {
+	scalingStudy
+	Kind           string
+	XTicks, YTicks []scalingTick
+	Ideal          string // the points of a polyline
+	Lines          []scalingLine
+}
+
+type scalingTick struct {
+	At    string
+	Value int
+}
+
+type scalingLine struct {
+	Name, Path, Dashes string
+	Colour             int
+	Dots               []scalingDot
+	Last               scalingDot
+}
+
+type scalingDot struct {
+	scalingPoint
+	X, Y, Percent string
+}
+
+// lineDashes are those of charts.js.
+var lineDashes = [maxOverlay]string{"none", "7 3", "2 3", "10 3 2 3", "4 2", "12 3 2 3 2 3"}
+
+func (s scalingStudy) chart() *scalingChart {
+	var sizes []int
+	highest := 0.0
+	for _, c := range s.Curves {
+		for _, p := range c.Points {
+			sizes, highest = append(sizes, p.Nodes), max(highest, float64(p.Nodes)*max(p.Efficiency, 1))
+		}
+	}
+	slices.Sort(sizes)
+	sizes = slices.Compact(sizes)
+	largest := float64(sizes[len(sizes)-1])
+	x := func(nodes float64) string {
+		return fmt.Sprintf("%.1f", scalingLeft+(scalingRight-scalingLeft)*nodes/largest)
+	}
+	y := func(nodes float64) string {
+		return fmt.Sprintf("%.1f", scalingBottom-(scalingBottom-scalingTop)*nodes/highest)
+	}
+
+	chart := &scalingChart{scalingStudy: s, Kind: s.kind(), Ideal: x(0) + "," + y(0) + " " + x(largest) + "," + y(largest)}
+	for _, n := range sizes {
+		if last := len(chart.XTicks) - 1; last < 0 || float64(n-chart.XTicks[last].Value) >= largest/26 { // or their labels would touch
+			chart.XTicks = append(chart.XTicks, scalingTick{x(float64(n)), n})
+		}
+	}
+	decade := math.Pow(10, math.Floor(math.Log10(max(highest/6, 1))))
+	steps := []float64{decade, 2 * decade, 5 * decade, 10 * decade}
+	step := steps[slices.IndexFunc(steps, func(step float64) bool { return 6*step >= highest })]
+	for v := 0.0; v <= highest; v += step {
+		chart.YTicks = append(chart.YTicks, scalingTick{y(v), int(v)})
+	}
+	for i, c := range s.Curves {
+		line := scalingLine{Name: c.Name, Colour: i % maxOverlay, Dashes: lineDashes[i%maxOverlay]}
+		for _, p := range c.Points {
+			line.Last = scalingDot{p, x(float64(p.Nodes)), y(float64(p.Nodes) * p.Efficiency), fmt.Sprintf("%.0f\u202f%%", 100*p.Efficiency)}
+			line.Dots = append(line.Dots, line.Last)
+			line.Path += line.Last.X + "," + line.Last.Y + " "
+		}
+		chart.Lines = append(chart.Lines, line)
+	}
+	return chart
+}
+
+// laterChartOf returns the chart of a benchmark's study, nil if it has none or the first screen shows it.
+func (m *Model) laterChartOf(x Benchmark) *scalingChart {
+	if i := slices.IndexFunc(m.Scaling, func(s scalingStudy) bool { return s.Benchmark == x.Name }); i > 0 {
+		return m.Scaling[i].chart()
+	}
+	return nil
+}
+
+func (m *Model) markdownScaling(s *strings.Builder) {
+	for _, study := range m.Scaling {
+		fmt.Fprintf(s, "### Scaling (%s)\n\n%s\n\n", study.kind(), study.Method)
+		for _, line := range study.chart().Lines {
+			var points []string
+			for _, d := range line.Dots {
+				points = append(points, fmt.Sprintf("%s at %s", d.Percent, textfmt.Plural(d.Nodes, "node")))
+			}
+			fmt.Fprintf(s, "- %s: %s\n", textfmt.EscapeMarkdown(line.Name), strings.Join(points, ", "))
+		}
+		s.WriteByte('\n')
+	}
+}

@@ -1,0 +1,2 @@
+// Package scaling has the command scale, which measures benchmarks at several sizes and prints the curves that package harness/scale fits.
+package scaling

@@ -1,0 +1,19 @@
+package scaling
+
+import (
+	"context"
+	"testing"
+
+	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/command/benchtest"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }
+
+// phantom runs a command with a go command of the test.
+var phantom = benchtest.Program(Command())
+
+func dispatch(ctx context.Context, c *cli.Console, args []string) int {
+	return (&cli.CommandLine{Commands: []*cli.Command{Command()}}).Dispatch(ctx, c, args)
+}

@@ -1,0 +1,261 @@
+package gorunner
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+)
+
+// ListPackages fills s.Binaries with the packages that match patterns, have tests and pass the filter wanted, and computes
+// their fingerprints. A package that the side does not have is omitted. It does nothing if s.Binaries is set already.
+func (s *Side) ListPackages(ctx context.Context, c *cli.Console, patterns []string, wanted func(dir string) (bool, error)) error {
+	if s.Binaries != nil {
+		return nil // it is a test binary, or the same as the other side
+	}
+	s.Binaries, s.Unlisted = map[string]*Binary{}, map[string]string{}
+	const format = "{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}\t{{.Dir}}\t{{.Module.Path}}" +
+		"{{else if .Error}}{{range .Match}}{{.}}\t{{$.Error.Err}}\n{{end}}{{end}}"
+	if len(patterns) == 0 {
+		return nil
+	}
+	lister, err := s.with(nil, s.topSide().headTests)
+	if err != nil {
+		return err
+	}
+	text, err := lister.goCommand(ctx, c, []string{"list", "-e", "-f", format}, patterns)
+	if err != nil {
+		return fmt.Errorf("%s: %w", s.Title, err)
+	}
+	for line := range strings.Lines(text) {
+		f := strings.Split(strings.TrimSpace(line), "\t")
+		if len(f) == 2 {
+			s.Unlisted[f[0]] = f[1]
+		}
+		if len(f) != 3 || !filepath.IsAbs(f[1]) {
+			continue // a message of the go command, for example about a download
+		}
+		dir := f[1]
+		if headDir := s.topSide().headDir; headDir != "" {
+			dir = filepath.Join(headDir, s.nameOf(dir)) // it has the tests
+		}
+		ok, err := wanted(dir)
+		if err != nil {
+			return fmt.Errorf("%s: %w", s.Title, err)
+		}
+		if ok {
+			s.Binaries[f[0]] = &Binary{Pkg: f[0], GoVersion: s.GoVersion, dir: s.runDirOf(f[1]), sourceDir: f[1], Folder: s.nameOf(f[1]), Module: f[2], side: s}
+		}
+	}
+	if err := s.hashPackages(ctx, c, lister); err != nil {
+		return fmt.Errorf("%s: %w", s.Title, err)
+	}
+	return nil
+}
+
+// The kinds of line that sourcesFormat prints for a package.
+const (
+	SourceFile    = "file"    // of a package whose sources may differ between sides: package, module, folder, name
+	sourceVersion = "version" // of a package whose module is verified by go.sum: package, module, folder, version
+	SourceBinary  = "binary"  // the main package of a test: package, dependencies
+	sourceBroken  = "broken"  // the same, if a dependency is missing
+)
+
+// sourcesFormat returns a format for go list that prints the sources of packages. go.sum does not verify vendored
+// modules, so their files are listed; go list reports no folder for these modules.
+func sourcesFormat() string {
+	text := `{{$p := .ImportPath}}{{$dir := .Dir}}{{with .Module}}{{if and .Version .Dir (not .Main) (or (not .Replace) .Replace.Version)}}` +
+		sourceVersion + "\t{{$p}}\t{{.Path}}\t{{$dir}}\t{{with .Replace}}{{.Path}} {{.Version}}{{else}}{{.Version}}{{end}}\n{{else}}{{$m := .Path}}{{with $}}"
+	for _, files := range []string{"GoFiles", "CgoFiles", "CFiles", "CXXFiles", "MFiles", "FFiles", "HFiles", "SFiles", "SwigFiles", "SwigCXXFiles", "SysoFiles", "EmbedFiles"} {
+		text += "{{range ." + files + "}}" + SourceFile + "\t{{$p}}\t{{$m}}\t{{$dir}}\t{{.}}\n{{end}}"
+	}
+	return text + `{{end}}{{end}}{{end}}{{if and (eq .Name "main") (not .Standard)}}` +
+		`{{if or .Error .DepsErrors}}` + sourceBroken + `{{else}}` + SourceBinary + "{{end}}\t{{$p}}\t{{join .Deps \"|\"}}\n{{end}}"
+}
+
+// packagesPerCommand bounds the packages of a command: Windows limits command lines to 32 KB.
+const packagesPerCommand = 200
+
+// hashPackages computes checksums of the sources and test data of all binaries. The binaries themselves differ,
+// because they contain the side's folder. hashPackages runs go list, sets the sources and the fingerprint of each binary, and
+// adds the repository's modules to s.modules.
+func (s *Side) hashPackages(ctx context.Context, c *cli.Console, lister *Side) error {
+	var text strings.Builder
+	for some := range slices.Chunk(slices.Sorted(maps.Keys(s.Binaries)), packagesPerCommand) {
+		part, err := lister.goCommand(ctx, c, []string{"list", "-deps", "-test", "-e", "-f", sourcesFormat()}, some)
+		if err != nil {
+			return err
+		}
+		text.WriteString(part)
+	}
+	own := map[string]map[string]string{} // the sources of each package
+	sums := map[string]string{}           // of files, which packages share
+	deps := map[string][]string{}         // of test binaries
+	dirs := map[string]string{}           // of packages
+	broken := map[string]bool{}
+	for line := range strings.Lines(text.String()) {
+		f := strings.Split(strings.TrimRight(line, "\r\n"), "\t")
+		if len(f) > 1 && own[f[1]] == nil {
+			own[f[1]] = map[string]string{}
+		}
+		switch {
+		case len(f) == 5 && f[0] == sourceVersion:
+			own[f[1]][f[2]], dirs[f[1]] = f[4], f[3]
+		case len(f) == 5 && f[0] == SourceFile && !filepath.IsAbs(f[4]): // the generated main function of a test is in the build cache
+			dirs[f[1]] = f[3]
+			if isBelow(s.repository, f[3]) && !slices.Contains(s.modules, f[2]) {
+				s.modules = append(s.modules, f[2])
+			}
+			if err := s.addFileChecksum(own[f[1]], sums, filepath.Join(f[3], f[4])); err != nil {
+				return err
+			}
+		case len(f) == 3 && (f[0] == SourceBinary || f[0] == sourceBroken):
+			pkg := strings.TrimSuffix(f[1], ".test")
+			deps[pkg], broken[pkg] = strings.Split(f[2], "|"), f[0] == sourceBroken
+		}
+	}
+	for pkg, b := range s.Binaries {
+		b.Sources, b.Packages = map[string]string{}, map[string]string{}
+		for _, dep := range deps[pkg] {
+			maps.Copy(b.Sources, own[dep])
+			// A package that is compiled again for a test has the test's name after its own.
+			if importPath, _, _ := strings.Cut(dep, " "); dirs[dep] != "" && !strings.HasSuffix(importPath, "_test") {
+				b.Packages[importPath] = dirs[dep]
+			}
+		}
+		if err := s.addGoModChecksum(b.Sources); err != nil {
+			return err
+		}
+		if err := s.addTestdataChecksums(b, sums); err != nil {
+			return err
+		}
+		b.IsBroken = broken[pkg]
+		b.hashSources()
+	}
+	return nil
+}
+
+// AddInputs adds changed files that the binary may read when it runs to its sources. Names may repeat.
+func (b *Binary) AddInputs(names []string) {
+	had := len(b.Sources)
+	for _, name := range names {
+		if _, isKnown := b.Sources[name]; !isKnown {
+			b.Sources[name], _ = hashFile(filepath.Join(b.side.topSide().Dir, name)) // a removed file has no checksum, but its name counts
+		}
+	}
+	if len(b.Sources) > had {
+		b.hashSources()
+	}
+}
+
+// hashSources computes the fingerprint of a binary.
+func (b *Binary) hashSources() {
+	sum := sha256.New()
+	fmt.Fprintln(sum, b.GoVersion)
+	if b.IsBroken {
+		fmt.Fprintln(sum, b.side.Title) // makes the fingerprints differ, so that the binary is built, which reports the error
+	}
+	for _, name := range slices.Sorted(maps.Keys(b.Sources)) {
+		fmt.Fprintf(sum, "%s\n%s", name, b.Sources[name])
+	}
+	b.Fingerprint = fmt.Sprintf("%x", sum.Sum(nil))
+}
+
+// addFileChecksum adds the checksum of a file to the map to, by its name in the side. sums caches checksums by path.
+func (s *Side) addFileChecksum(to, sums map[string]string, path string) (err error) {
+	if sums[path] == "" {
+		content, isReplaced := s.topSide().headTests[path]
+		if !isReplaced {
+			content, isReplaced = s.userOverlay[path]
+		}
+		sums[path] = fmt.Sprintf("%x", sha256.Sum256(content))
+		if !isReplaced {
+			sums[path], err = hashFile(path)
+		}
+	}
+	to[s.nameOf(path)] = sums[path]
+	return err
+}
+
+// isBelow reports whether a path lies in a folder.
+func isBelow(dir, path string) bool {
+	below, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(below)
+}
+
+// addGoModChecksum adds the checksum of go.mod to the map to. It leaves out the requirements, because the version of
+// each package is hashed separately.
+func (s *Side) addGoModChecksum(to map[string]string) error {
+	text, err := os.ReadFile(filepath.Join(s.Dir, "go.mod"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	sum, block := sha256.New(), false
+	for line := range strings.Lines(string(text)) {
+		line, _, _ = strings.Cut(line, "//")
+		switch f := strings.Fields(line); {
+		case block:
+			block = len(f) == 0 || f[0] != ")"
+		case len(f) > 1 && (f[0] == "require" || f[0] == "tool" || f[0] == "exclude" || f[0] == "retract"):
+			block = f[1] == "("
+		case len(f) > 0:
+			fmt.Fprintln(sum, f)
+		}
+	}
+	to[s.nameOf(filepath.Join(s.Dir, "go.mod"))] = string(sum.Sum(nil))
+	return nil
+}
+
+// addTestdataChecksums adds the checksums of the files in a test binary's testdata folder to its sources.
+func (s *Side) addTestdataChecksums(b *Binary, sums map[string]string) error {
+	data := filepath.Join(b.dir, "testdata")
+	return filepath.WalkDir(data, func(path string, d fs.DirEntry, err error) error {
+		if errors.Is(err, fs.ErrNotExist) && path == data {
+			return nil
+		}
+		if err != nil || !d.Type().IsRegular() {
+			return err
+		}
+		// A base that runs in the head's directory reads the head's files.
+		if sums[path] == "" {
+			sums[path], err = hashFile(path)
+		}
+		b.Sources[s.nameOf(b.sourceDir+strings.TrimPrefix(path, b.dir))] = sums[path]
+		return err
+	})
+}
+
+// hashFile returns the checksum of a file.
+func hashFile(path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	sum := sha256.New()
+	_, err = io.Copy(sum, f)
+	return fmt.Sprintf("%x", sum.Sum(nil)), err
+}
+
+// Functions returns the benchmark functions of a listed binary.
+func (b *Binary) Functions() (functions []string) {
+	for _, name := range slices.Sorted(maps.Keys(b.Sources)) {
+		if path.Dir(name) == b.Folder && strings.HasSuffix(name, "_test.go") {
+			functions = append(functions, BenchmarksInFile(filepath.Join(b.sourceDir, path.Base(name)))...)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(functions)))
+}

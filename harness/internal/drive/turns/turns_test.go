@@ -1,0 +1,45 @@
+package turns_test
+
+import (
+	"math"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/internal/drive/turns"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+)
+
+// The test is repeated after each sample, which must not add up to false alarms or false passes.
+func TestTurnsErrorRatesOfSequentialTest(t *testing.T) {
+	const gates = 300
+	random := rand.New(rand.NewPCG(1, 1))
+	verdicts := func(effect, deviation float64) map[regression.Verdict]int {
+		counts := map[regression.Verdict]int{}
+		for range gates {
+			var samples []turns.Sample
+			verdict := regression.Inconclusive
+			for verdict == regression.Inconclusive && len(samples) < 48 {
+				head := (1 + effect) * math.Exp(deviation*random.NormFloat64())
+				samples = append(samples, turns.Sample{Layout: len(samples) + 1, CPU: [2]float64{1, head}})
+				verdict = turns.Judge(samples, turns.Threshold, 1).Verdict
+			}
+			counts[verdict]++
+		}
+		return counts
+	}
+	require.LessOrEqual(t, verdicts(0, 0.06)[regression.Regress], gates/100)
+	require.Greater(t, verdicts(0, 0.03)[regression.Equivalent], gates*95/100)
+	require.Greater(t, verdicts(0.03, 0.03)[regression.Regress], gates*95/100)
+}
+
+func TestTurnsSamplesOfOneLayoutCountOnce(t *testing.T) {
+	var samples []turns.Sample
+	for i := range 40 {
+		samples = append(samples, turns.Sample{Layout: 1 + i%4, CPU: [2]float64{100, float64(110 + i)}})
+	}
+	r := turns.Judge(samples, turns.Threshold, 1)
+	require.Equal(t, regression.Inconclusive, r.Verdict)
+	require.Equal(t, 4, r.Layouts)
+}

@@ -1,4 +1,0 @@
-// Package judge has the commands that read result files: check, compare, report and bands.
-//
-// Packages baseline, compare and report decide the verdicts. Only report --verify-advice runs benchmarks.
-package judge

@@ -1,0 +1,7 @@
+//go:build !linux
+
+package serve
+
+import "context"
+
+func deferSysmon(context.Context) {}

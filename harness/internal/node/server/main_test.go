@@ -1,9 +1,0 @@
-package server
-
-import (
-	"testing"
-
-	"github.com/phantomdb/phantomdb/harness"
-)
-
-func TestMain(m *testing.M) { harness.Main(m) }

@@ -1,8 +1,0 @@
-//go:build !unix
-
-package server
-
-import "math"
-
-// openFileLimit returns math.MaxUint64, because this platform has no RLIMIT_NOFILE.
-func openFileLimit() uint64 { return math.MaxUint64 }

@@ -1,7 +1,0 @@
-//go:build !linux
-
-package server
-
-import "context"
-
-func deferSysmon(context.Context) {}

@@ -1,2 +1,0 @@
-// Package monitor measures the servers during a load: their CPU time, the growth of their memory and data, and leaks.
-package monitor

@@ -1,4 +1,0 @@
-// Package run runs a load: it takes a Config, connects the clients, measures, and fills a result.Result.
-//
-// It parses no flags and writes no results. Outputs follow a run as its observers.
-package run
