@@ -33,5 +33,4 @@
 //	figures       makes the tables of the manual
 //	benchcheck    checks that the tools read all our benchmarks
 //	falsealarms   measures how often the gate errs
-//	benchtest     the inputs that the tests of several commands share
 package command

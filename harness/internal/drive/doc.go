@@ -6,6 +6,7 @@
 //	change        finds the code that a change touches
 //	turns         measures the CPU time of two binaries at once
 //	instructions  counts instructions with valgrind
+//	benchtest     modules and results for the tests of commands
 //
 // SQL loads:
 //

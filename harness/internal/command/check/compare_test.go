@@ -10,7 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
-	"github.com/phantomdb/phantomdb/harness/internal/command/benchtest"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/harness/internal/command/benchtest"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }

@@ -13,8 +13,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
-	"github.com/phantomdb/phantomdb/harness/internal/command/benchtest"
 	"github.com/phantomdb/phantomdb/harness/internal/command/report"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 )
 
 func TestReportWritesEveryForm(t *testing.T) {

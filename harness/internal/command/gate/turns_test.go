@@ -20,7 +20,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/unitname"
-	"github.com/phantomdb/phantomdb/harness/internal/command/benchtest"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )

@@ -16,7 +16,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
-	"github.com/phantomdb/phantomdb/harness/internal/command/benchtest"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 )
 
 const scaling = "BenchmarkS/time=virtual/nodes=3-2 1 3000 ops/s\nBenchmarkS/time=virtual/nodes=6-2 1 5400 ops/s\nBenchmarkS/time=virtual/nodes=12-2 1 9000 ops/s\nPASS\n"

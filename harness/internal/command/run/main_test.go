@@ -6,8 +6,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/command/benchtest"
 	"github.com/phantomdb/phantomdb/harness/internal/command/check"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness/internal/command/benchtest"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/gorunner"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"

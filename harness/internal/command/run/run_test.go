@@ -21,7 +21,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
-	"github.com/phantomdb/phantomdb/harness/internal/command/benchtest"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/gorunner"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"

@@ -13,7 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
-	"github.com/phantomdb/phantomdb/harness/internal/command/benchtest"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/history"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/command/benchtest"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 

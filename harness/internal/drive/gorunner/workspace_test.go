@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness/internal/command/benchtest"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 )
 
 func workspaceIn(root string) *Workspace {

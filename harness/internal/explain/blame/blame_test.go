@@ -7,7 +7,7 @@ import (
 	"github.com/google/pprof/profile"
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness/internal/command/benchtest"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 	"github.com/phantomdb/phantomdb/harness/internal/explain/blame"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
 	"github.com/phantomdb/phantomdb/harness/internal/present/flamegraph"
