@@ -1,5 +1,6 @@
 // Package present has the forms in which results reach people.
 //
+//	document       the result of a command, for the terminal, Markdown and HTML
 //	finding        a cause, with its evidence and a next step
 //	flamegraph     draws profiles
 //	latencyseries  latencies as chart data

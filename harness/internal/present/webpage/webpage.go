@@ -32,3 +32,6 @@ func ChartStyle() template.CSS { return template.CSS(uplotStyle) }
 func Charts() template.JS {
 	return template.JS("/*\nuPlot 1.6.32\n\n" + uplotLicense + "*/" + uplot + "\n" + charts + timeline)
 }
+
+// Script returns the script for a page without charts. It has the themes.
+func Script() template.JS { return template.JS(charts) }
