@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/load"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -201,9 +202,9 @@ func (x *capacitySearch) confirm() {
 			return
 		}
 		if x.contradiction != "" {
-			o = slo.Undecided
+			o = verdict.Undecided
 		}
-		if x.updateBracket(rate, o, why); o == slo.Held {
+		if x.updateBracket(rate, o, why); o == verdict.Pass {
 			return
 		}
 	}
@@ -223,30 +224,30 @@ func (x *capacitySearch) measureStep(rate float64) (enough bool) {
 		window = load.Length(x.arrivals(rate), x.count)
 	}
 	l, o, why := x.judgeRate(rate, window, slo.Likely)
-	if x.contradiction != "" || o == slo.Undecided && x.hasTime() {
+	if x.contradiction != "" || o == verdict.Undecided && x.hasTime() {
 		l, o, why = x.judgeRate(rate, window, slo.Likely)
 	}
 	if x.contradiction != "" {
-		o = slo.Undecided
+		o = verdict.Undecided
 	}
 	x.updateBracket(rate, o, why)
-	return o != slo.Undecided || l.Total() >= x.slo.level().MinOperations()
+	return o != verdict.Undecided || l.Total() >= x.slo.level().MinOperations()
 }
 
 // judgeRate runs arrivals at a rate for a window, and judges the service level. It sets x.contradiction if the figures
 // contradict each other. A rate that saturates the system is broken, whatever its latencies are.
-func (x *capacitySearch) judgeRate(rate float64, window time.Duration, c slo.Confidence) (l *slo.Counter, o slo.State, why string) {
+func (x *capacitySearch) judgeRate(rate float64, window time.Duration, c slo.Confidence) (l *slo.Counter, o verdict.Limit, why string) {
 	l, overflow := x.measureRate(rate, window)
 	o, why = l.Judge(math.MaxInt64, c)
 	if saturation := x.saturationReason(overflow); saturation != "" {
-		o, why = slo.Missed, saturation
+		o, why = verdict.Miss, saturation
 	}
 	k := x.passStats()
 	x.contradiction = ""
 	if k.ops >= minCheckedOps {
 		x.contradiction = k.checkLittlesLaw()
 	}
-	if x.contradiction == "" && o != slo.Held && k.ops >= minCheckedOps {
+	if x.contradiction == "" && o != verdict.Pass && k.ops >= minCheckedOps {
 		// The generator's lag matters relative to the latency limit.
 		k.mean, k.p99 = float64(x.slo.Latency), x.slo.Latency
 		x.contradiction = k.checkGeneratorLag()
@@ -273,7 +274,7 @@ func (x *capacitySearch) measureRate(rate float64, window time.Duration) (l *slo
 		}
 		nextCheck += l.SliceLength()
 		o, _ := l.Judge(begin+now, slo.Certain)
-		return o == slo.Missed
+		return o == verdict.Miss
 	})
 	x.passes++
 	x.ops = x.trial.openPass.offered
@@ -298,11 +299,11 @@ func (x *capacitySearch) saturationReason(overflow bool) string {
 }
 
 // updateBracket moves the lower or the upper end of the bracket, according to the verdict on a rate.
-func (x *capacitySearch) updateBracket(rate float64, o slo.State, why string) {
+func (x *capacitySearch) updateBracket(rate float64, o verdict.Limit, why string) {
 	switch o {
-	case slo.Held:
+	case verdict.Pass:
 		x.rate = max(x.rate, rate)
-	case slo.Missed:
+	case verdict.Miss:
 		if rate < x.limit {
 			x.limit, x.violation = rate, why
 		}

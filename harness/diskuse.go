@@ -63,10 +63,10 @@ func (w *watcher) readDiskUse() diskUse {
 
 // unknownSizeFinding returns a finding if the sizes of the data directories are unknown from some moment on.
 // Otherwise a leak could go unnoticed.
-func (w *watcher) unknownSizeFinding() []artifact.Finding {
+func (w *watcher) unknownSizeFinding() []artifact.Observation {
 	for _, r := range w.rows {
 		if r.disk.truncated {
-			return []artifact.Finding{{Reason: "disk", Text: fmt.Sprintf(
+			return []artifact.Observation{{Reason: "disk", Text: fmt.Sprintf(
 				"the data directories hold more than %d files and directories after %.4g s: their size is unknown, and beyond %d their number",
 				maxDiskSizes, r.at.Seconds(), maxDiskEntries)}}
 		}

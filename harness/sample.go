@@ -79,7 +79,7 @@ func (w *watcher) sample() artifact.Sample {
 		}
 	}
 	if len(w.artifacts.profiles) > 0 {
-		s.Findings = append(s.Findings, artifact.Finding{Reason: "profile",
+		s.Findings = append(s.Findings, artifact.Observation{Reason: "profile",
 			Text: "measured under profiles (" + strings.Join(w.artifacts.profiles, ", ") + "), which cost time"})
 	}
 	return s
@@ -129,13 +129,13 @@ func (w *watcher) writeLatency(dir string) error {
 }
 
 // remark queues a finding for the end of the output on standard error.
-func remark(b *testing.B, f artifact.Finding) {
+func remark(b *testing.B, f artifact.Observation) {
 	pendingOutput.remark("# " + f.Reason + " " + b.Name() + ": " + f.Text)
 }
 
 // reportErrorKinds queues a remark with the number of b's failed operations by kind of error, if any failed.
 func reportErrorKinds(b *testing.B, failed errorkinds.Counts, operations int) {
 	if n := failed.Total(); n > 0 {
-		remark(b, artifact.Finding{Reason: "errors", Text: fmt.Sprintf("%d of %d operations failed: %v", n, operations, failed)})
+		remark(b, artifact.Observation{Reason: "errors", Text: fmt.Sprintf("%d of %d operations failed: %v", n, operations, failed)})
 	}
 }

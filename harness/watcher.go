@@ -58,7 +58,7 @@ type watcher struct {
 	elapsed  time.Duration
 	invalid  string // why the sample must not be used
 	kinds    []artifact.Kind
-	findings []artifact.Finding
+	findings []artifact.Observation
 	account  *accounting.Account // may be nil
 }
 

@@ -40,7 +40,7 @@ func TestRecordsRoundTrip(t *testing.T) {
 	root := t.TempDir()
 	want := sample("BenchmarkPut/clients=4", 0, map[string]float64{"ns/op": 1234.5678, "ops/s": 1e6 / 3})
 	want.Kinds = []Kind{{Tag: "read", Name: "BenchmarkPut/clients=4/kind=read", Iterations: 60, Values: map[string]float64{"ns/op": 7}}}
-	want.Findings = []Finding{{Reason: "leak", Text: "goroutines grow by 3 an hour"}}
+	want.Findings = []Observation{{Reason: "leak", Text: "goroutines grow by 3 an hour"}}
 	want.Invalid = "generator lag"
 	dir := folder(t, root, want)
 	series := Series{Schema: Schema, Interval: 1e8, Ends: Floats{0.1, 0.2}, Columns: []Column{

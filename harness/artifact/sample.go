@@ -52,7 +52,7 @@ type Sample struct {
 	// Invalid says why the values must not be used; empty means they may.
 	Invalid string `json:"invalid,omitempty"`
 	// Findings are observations that do not invalidate the values, such as a leak.
-	Findings []Finding `json:"findings,omitempty"`
+	Findings []Observation `json:"findings,omitempty"`
 }
 
 // A Kind is a line for one kind of operation. In latency.hlog its intervals
@@ -64,8 +64,8 @@ type Kind struct {
 	Values     map[string]float64 `json:"values"`
 }
 
-// A Finding is an observation about a sample.
-type Finding struct {
+// An Observation is a remark on a sample.
+type Observation struct {
 	// Reason is one word for tools: "leak", "drift", "disk", "profile".
 	Reason string `json:"reason"`
 	// Text is a sentence for people, with numbers.

@@ -1,5 +1,7 @@
 // Package judge has the packages that turn samples into verdicts. None of them runs anything.
 //
+//	verdict       the two verdicts: against a limit, and between versions
+//
 // Against a limit:
 //
 //	baseline      benchmark results against written expectations

@@ -5,9 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
-
 	"github.com/phantomdb/phantomdb/harness/artifact"
+	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -56,14 +55,14 @@ const minTrendIntervals = 30
 
 // Find returns findings for quantities that leak, and for performance that degrades during the run. It ignores the first
 // third of the run, and returns nil if fewer than minTrendIntervals remain.
-func Find(s *artifact.Series) []artifact.Finding {
+func Find(s *artifact.Series) []artifact.Observation {
 	from := int(float64(len(s.Ends)) * warmUpShare)
 	ends := s.Ends[from:]
 	if len(ends) < minTrendIntervals {
 		return nil
 	}
 	length := ends[len(ends)-1] - ends[0]
-	var found []artifact.Finding
+	var found []artifact.Observation
 	for _, r := range leakRules {
 		c, ok := s.Column(r.column)
 		if !ok {
@@ -76,7 +75,7 @@ func Find(s *artifact.Series) []artifact.Finding {
 		t, ok := measure.TheilSen(ends, ys, driftConfidence)
 		level := statistics.Median(slices.DeleteFunc(slices.Clone(ys), math.IsNaN))
 		if ok && t.Low > 0 && t.Low*length >= max(r.amount, r.share*level) {
-			found = append(found, artifact.Finding{Reason: "leak", Text: trendText(c, t, level, length)})
+			found = append(found, artifact.Observation{Reason: "leak", Text: trendText(c, t, level, length)})
 		}
 	}
 	for _, r := range driftRules {
@@ -89,7 +88,7 @@ func Find(s *artifact.Series) []artifact.Finding {
 		level := statistics.Median(slices.DeleteFunc(slices.Clone(ys), math.IsNaN))
 		lowerBound := min(t.Low*r.worse, t.High*r.worse) // lower confidence bound of the degradation
 		if ok && lowerBound > 0 && lowerBound*length >= r.share*level {
-			found = append(found, artifact.Finding{Reason: "drift", Text: trendText(c, t, level, length)})
+			found = append(found, artifact.Observation{Reason: "drift", Text: trendText(c, t, level, length)})
 		}
 	}
 	return found

@@ -23,8 +23,8 @@ type Kind struct {
 // headBytes is how much of a file decides on its kind.
 const headBytes = 4 << 10
 
-// markdownHead matches how the summaries begin: a verdict of report or trend, the notes of check, a gate, a bisection, and a comparison.
-var markdownHead = regexp.MustCompile(`^## ([✓✕?–] |Baselines\n\n\d+ of |Performance gate: |Bisection: |.*\n\n\x60.*\x60 to \x60.*\x60, )`)
+// markdownHead matches how a summary begins: with the title of its document, or as those of release 0.6.0 do.
+var markdownHead = regexp.MustCompile(`^## ((Baselines|Benchmark report|Benchmark trend|Comparison|Scaling|Validation): |[✓✕?–] |Baselines\n\n\d+ of |Performance gate: |Bisection: |.*\n\n\x60.*\x60 to \x60.*\x60, )`)
 
 // runData begins the measurements in a page of load, which --baseline reads. Only these tell it from other pages.
 const runData = `<script type="application/json" id="data">{"from":`

@@ -20,6 +20,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/gorunner"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
@@ -319,14 +320,14 @@ func TestBisectRefusesBadInput(t *testing.T) {
 
 func TestBisectPassesOnlyWhatItHasJudged(t *testing.T) {
 	regressed := func(complete bool, unexplained regression.Share, steps ...*bisectStep) []*bisectedQuantity {
-		return []*bisectedQuantity{{Verdict: regression.Regress, Whole: &bisectChange{Effect: 0.2}, Complete: complete, Unexplained: unexplained, Steps: steps}}
+		return []*bisectedQuantity{{Verdict: verdict.Regress, Whole: &bisectChange{Effect: 0.2}, Complete: complete, Unexplained: unexplained, Steps: steps}}
 	}
 	accepted := &bisectStep{bisectChange: bisectChange{Worse: true}, Accepted: "wanted"}
 	for name, r := range map[string]bisectRecord{
 		"stopped early":       {compared: 1},
 		"nothing in common":   {screened: true},
 		"gone":                {screened: true, compared: 1, Uncompared: []string{"Work: BAD lacks it"}},
-		"undecided":           {screened: true, compared: 1, Quantities: []*bisectedQuantity{{Verdict: regression.Inconclusive}}},
+		"undecided":           {screened: true, compared: 1, Quantities: []*bisectedQuantity{{Verdict: verdict.Inconclusive}}},
 		"no culprit":          {screened: true, compared: 1, Quantities: regressed(true, 1)},
 		"accepted in part":    {screened: true, compared: 1, Quantities: regressed(true, 0.5, accepted)},
 		"accepted, not ended": {screened: true, compared: 1, Quantities: regressed(false, 0, accepted)},
@@ -339,16 +340,16 @@ func TestBisectPassesOnlyWhatItHasJudged(t *testing.T) {
 func TestVerdictNeverContradictsTheQuantities(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	regressed := func(steps ...*bisectStep) *bisectedQuantity {
-		return &bisectedQuantity{Verdict: regression.Regress, Whole: &bisectChange{Effect: 0.2}, Complete: true, Unexplained: regression.Share(1 - len(steps)), Steps: steps}
+		return &bisectedQuantity{Verdict: verdict.Regress, Whole: &bisectChange{Effect: 0.2}, Complete: true, Unexplained: regression.Share(1 - len(steps)), Steps: steps}
 	}
 	step := func(accepted string) *bisectStep {
 		return &bisectStep{bisectChange: bisectChange{Worse: true}, Commits: []commitInfo{{Hash: "a"}}, Accepted: accepted}
 	}
-	named, accepted, unnamed, undecided := regressed(step("")), regressed(step("wanted")), regressed(), &bisectedQuantity{Verdict: regression.Inconclusive}
+	named, accepted, unnamed, undecided := regressed(step("")), regressed(step("wanted")), regressed(), &bisectedQuantity{Verdict: verdict.Inconclusive}
 	for range 500 {
 		r := &bisectRecord{screened: true, compared: 3, Uncompared: []string{"Work"}[:random.IntN(2)]}
 		for range random.IntN(4) {
-			r.Quantities = append(r.Quantities, []*bisectedQuantity{named, accepted, unnamed, undecided, {Verdict: regression.Equivalent}}[random.IntN(5)])
+			r.Quantities = append(r.Quantities, []*bisectedQuantity{named, accepted, unnamed, undecided, {Verdict: verdict.Equivalent}}[random.IntN(5)])
 		}
 		has := func(q *bisectedQuantity) bool { return slices.Contains(r.Quantities, q) }
 		unjudged := has(undecided) || len(r.Uncompared) > 0

@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/judge/bisectsearch"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/threshold"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -75,10 +76,10 @@ func (b *bisection) chooseUnits(s regression.Series, ofTurns *regression.Row) (w
 		rows = append(rows, ofTurns)
 	}
 	for _, r := range rows {
-		if r.Verdict == regression.Gone || r.Verdict == regression.Invalid && b.spec.unit == "" {
+		if r.Verdict == verdict.Gone || r.Verdict == verdict.Invalid && b.spec.unit == "" {
 			b.record.Uncompared = append(b.record.Uncompared, fmt.Sprintf("%s %s: %s", benchio.ShortPackage(s.Package), s.Benchmark, cmp.Or(r.Note, "BAD lacks "+r.Unit)))
 		}
-		if r.Unit == "" || r.Verdict == regression.New || r.Verdict == regression.Gone {
+		if r.Unit == "" || r.Verdict == verdict.New || r.Verdict == verdict.Gone {
 			continue
 		}
 		b.record.compared++
@@ -115,7 +116,7 @@ func (b *bisection) noteUnmeasured(s *regression.Series) {
 	switch name := benchio.ShortPackage(s.Package) + " " + s.Benchmark; {
 	case s.Same:
 		b.record.compared++
-	case s.Verdict == regression.New:
+	case s.Verdict == verdict.New:
 		b.Remark("%s is not compared: GOOD lacks it", name)
 	default:
 		b.record.Uncompared = append(b.record.Uncompared, name+": "+cmp.Or(s.Note, s.LeftOut, "BAD lacks it"))
@@ -167,7 +168,7 @@ func (b *bisection) newQuantity(r *regression.Row) *bisectedQuantity {
 		o.Resolution = allocationResolution
 	}
 	least, _, _ := worsening(r)
-	return &bisectedQuantity{Package: r.Package, Benchmark: r.Benchmark, Unit: r.Unit, Verdict: regression.Inconclusive, options: o, certainty: least - o.Threshold}
+	return &bisectedQuantity{Package: r.Package, Benchmark: r.Benchmark, Unit: r.Unit, Verdict: verdict.Inconclusive, options: o, certainty: least - o.Threshold}
 }
 
 // worsening returns by how much the head of a row is worse: the bounds of the interval, and its center.
@@ -214,7 +215,7 @@ func (q *bisectedQuantity) searchGroup() int {
 
 // restates reports whether q is a time or rate whose change another one of its benchmark has explained. CPU time does not explain a wait.
 func (q *bisectedQuantity) restates(other *bisectedQuantity) bool {
-	if q.options.Counter || other.options.Counter || other.Verdict != regression.Regress {
+	if q.options.Counter || other.options.Counter || other.Verdict != verdict.Regress {
 		return false
 	}
 	return other.Unit != unitname.TurnCPU || other.Whole == nil || q.certainty <= float64(other.Whole.High)

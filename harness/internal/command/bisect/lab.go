@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/bisectsearch"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/study/experiment"
 )
 
@@ -236,7 +237,7 @@ func (l *bisectLab) explain(step bisectsearch.Change) error {
 func (l *bisectLab) findCause(m *experiment.Experiment) (stepCause, error) {
 	b, series := m.Cases[0], m.Series[0]
 	series.Screen, series.Better = m.Journal.Pairs(regression.Confirming, b), m.Journal.BetterDirections(b)
-	rows := []*regression.Row{{Package: b.Pkg, Benchmark: b.Name, Verdict: regression.Regress}}
+	rows := []*regression.Row{{Package: b.Pkg, Benchmark: b.Name, Verdict: verdict.Regress}}
 	m.MeasuringTime = min(time.Since(m.Start), timeLeft(l.ctx)) // of which profiles get a share
 	causes, err := m.FindCauses(l.ctx, rows, []regression.Series{series})
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/judge/bisectsearch"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/threshold"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/study/experiment"
 )
 
@@ -46,9 +47,9 @@ type bisectedQuantity struct {
 	Benchmark string `json:"benchmark"`
 	Unit      string `json:"unit"`
 	// Verdict and Whole compare the ends. Note says why that was not possible.
-	Verdict regression.Verdict `json:"verdict"`
-	Whole   *bisectChange      `json:"whole,omitempty"`
-	Note    string             `json:"note,omitempty"`
+	Verdict verdict.Change `json:"verdict"`
+	Whole   *bisectChange  `json:"whole,omitempty"`
+	Note    string         `json:"note,omitempty"`
 	// Steps are the confirmed changes, the worst first. Unexplained is the share of the whole that they do not add up to.
 	Steps       []*bisectStep    `json:"steps,omitempty"`
 	Unexplained regression.Share `json:"unexplained"`
@@ -158,7 +159,7 @@ func (l *bisectLab) describeStep(c bisectsearch.Change) (*bisectStep, error) {
 
 // isUnexplained reports whether a quantity has regressed by more than its accepted steps explain.
 func (q *bisectedQuantity) isUnexplained() bool {
-	if q.Verdict != regression.Regress {
+	if q.Verdict != verdict.Regress {
 		return false
 	}
 	rest := math.Abs(float64(q.Whole.Effect)) * float64(q.Unexplained)
@@ -171,7 +172,7 @@ func (r *bisectRecord) conclude() (status int, sentence string) {
 	unjudged, regressed := len(r.Uncompared) > 0, false
 	for _, q := range r.Quantities {
 		regressed = regressed || q.isUnexplained()
-		unjudged = unjudged || q.Verdict == regression.Inconclusive
+		unjudged = unjudged || q.Verdict == verdict.Inconclusive
 		for _, s := range q.Steps {
 			switch {
 			case !s.Worse:

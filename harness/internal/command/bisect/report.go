@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/bisectsearch"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // maxListedCommits bounds the lines of one list in the text: commits of a step, ranges, skipped commits.
@@ -129,12 +130,12 @@ func (q *bisectedQuantity) item(explained map[[2]string]bool) reportItem {
 		item.text += q.Note
 	case q.Whole == nil:
 		item.text += bisectsearch.NotSearched
-	case q.Verdict != regression.Regress:
+	case q.Verdict != verdict.Regress:
 		item.text += fmt.Sprintf("%s, %s", q.formatChange(q.Whole), q.Verdict)
 	default:
 		item.text += q.formatChange(q.Whole)
 	}
-	if q.Verdict != regression.Regress {
+	if q.Verdict != verdict.Regress {
 		return item
 	}
 	for _, s := range q.Steps {

@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/bisectsearch"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/study/experiment"
 )
 
@@ -24,7 +25,7 @@ func (b *bisection) turnsRow(i int) *regression.Row {
 		return nil
 	}
 	r := b.ends.TurnsRow(b.turnsPlan(), i)
-	r.LeftOut = r.Verdict == regression.Inconclusive && r.Pairs < turns.UsualSamples
+	r.LeftOut = r.Verdict == verdict.Inconclusive && r.Pairs < turns.UsualSamples
 	return r
 }
 

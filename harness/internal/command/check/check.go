@@ -17,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
@@ -92,7 +93,7 @@ func runCheck(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 	findings := baseline.Judge(entries, set)
 	for i := range findings {
 		if *failStale && findings[i].Stale {
-			findings[i].Verdict, findings[i].Margin = baseline.Miss, -1
+			findings[i].Verdict, findings[i].Margin = verdict.Miss, -1
 		}
 	}
 	withdrawUndurablePasses(findings, set)
@@ -123,14 +124,14 @@ func runCheck(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 }
 
 // withdrawUndurablePasses leaves no pass to processes that did not sync to a disk.
-func withdrawUndurablePasses(findings []baseline.Finding, set *results.Set) {
+func withdrawUndurablePasses(findings []baseline.Outcome, set *results.Set) {
 	for _, r := range set.Rows() {
 		if len(r.Values(benchtext.NotDurableUnit)) == 0 {
 			continue
 		}
 		for i := range findings {
-			if f := &findings[i]; f.Verdict == baseline.Pass && strings.HasPrefix(f.Entry.Bench, r.Samples[0].Base+"/") {
-				f.Verdict, f.Note = baseline.Missing, "the nodes did not sync to a disk"
+			if f := &findings[i]; f.Verdict == verdict.Pass && strings.HasPrefix(f.Entry.Bench, r.Samples[0].Base+"/") {
+				f.Verdict, f.Note = verdict.Missing, "the nodes did not sync to a disk"
 			}
 		}
 	}
@@ -153,21 +154,21 @@ func reportResultProblems(c *cli.Console, set *results.Set, entries []*baseline.
 }
 
 // isAbsent reports whether a baseline has no results at all.
-func isAbsent(f baseline.Finding) bool { return f.Verdict == baseline.Missing && f.Summary.N == 0 }
+func isAbsent(f baseline.Outcome) bool { return f.Verdict == verdict.Missing && f.Summary.N == 0 }
 
 // conclude derives the exit status and its sentence from the findings, the flags --allow-known and --all, and whether the results
 // are incomplete.
-func conclude(findings []baseline.Finding, allowKnown, all, incomplete bool) (status int, sentence string) {
+func conclude(findings []baseline.Outcome, allowKnown, all, incomplete bool) (status int, sentence string) {
 	var missed, open []string
 	met, known := 0, 0
 	for _, f := range findings {
 		switch {
-		case f.Verdict == baseline.NotApplicable:
-		case f.Verdict == baseline.Pass:
+		case f.Verdict == verdict.NotApplicable:
+		case f.Verdict == verdict.Pass:
 			met++
-		case f.Verdict == baseline.Known && allowKnown:
+		case f.Verdict == verdict.KnownMiss && allowKnown:
 			known++
-		case f.Verdict == baseline.Miss || all && isAbsent(f):
+		case f.Verdict == verdict.Miss || all && isAbsent(f):
 			missed = append(missed, f.Entry.Name)
 		default:
 			open = append(open, fmt.Sprintf("%s (%s)", f.Entry.Name, f.Verdict))
@@ -230,16 +231,16 @@ func selectEntries(where, match string, set *results.Set) (entries []*baseline.E
 	return entries, unjudged, nil
 }
 
-var verdictPaint = map[baseline.Verdict]cli.Paint{
-	baseline.Pass: cli.Green, baseline.Miss: cli.Red, baseline.Known: cli.Yellow, baseline.Missing: cli.Yellow, baseline.Noise: cli.Yellow,
-	baseline.Busy: cli.Yellow, baseline.NotApplicable: cli.Dim,
+var verdictPaint = map[verdict.Limit]cli.Paint{
+	verdict.Pass: cli.Green, verdict.Miss: cli.Red, verdict.KnownMiss: cli.Yellow, verdict.Missing: cli.Yellow, verdict.WithinNoise: cli.Yellow,
+	verdict.BusyMachine: cli.Yellow, verdict.NotApplicable: cli.Dim,
 }
 
 // writeFindings prints the table of findings, the notes and the number of each verdict.
-func writeFindings(c *cli.Console, findings []baseline.Finding) {
+func writeFindings(c *cli.Console, findings []baseline.Outcome) {
 	t := cli.Table{Head: []string{"verdict", "baseline", "measured", "expected", "margin", "n", "benchmark"}, Right: []bool{false, false, true, true, true, true, false}}
-	var order []baseline.Verdict
-	count := map[baseline.Verdict]int{}
+	var order []verdict.Limit
+	count := map[verdict.Limit]int{}
 	for _, f := range findings {
 		if count[f.Verdict] == 0 {
 			order = append(order, f.Verdict)
@@ -251,7 +252,7 @@ func writeFindings(c *cli.Console, findings []baseline.Finding) {
 	t.Write(c, c.Out)
 	fmt.Fprintln(c.Out)
 	for _, f := range findings {
-		if f.Note != "" && f.Verdict != baseline.NotApplicable {
+		if f.Note != "" && f.Verdict != verdict.NotApplicable {
 			fmt.Fprintf(c.Out, "%s: %s\n", f.Entry.Name, f.Note)
 		}
 	}
@@ -266,7 +267,7 @@ func writeFindings(c *cli.Console, findings []baseline.Finding) {
 }
 
 // formatMeasured formats the median with its interval.
-func formatMeasured(f baseline.Finding) string {
+func formatMeasured(f baseline.Outcome) string {
 	s, unit := f.Summary, f.Entry.Unit
 	if f.Entry.Kind == baseline.Scaling {
 		unit = "" // a ratio
@@ -282,7 +283,7 @@ func formatMeasured(f baseline.Finding) string {
 
 // countSmallSamples counts the verdicts that are based on too few samples for an interval. Exact counters do not
 // need one.
-func countSmallSamples(findings []baseline.Finding) (n int) {
+func countSmallSamples(findings []baseline.Outcome) (n int) {
 	for _, f := range findings {
 		exact := f.Entry.Kind == baseline.Band && f.Entry.Allow == 0
 		if f.Summary.N > 0 && f.Summary.N < results.MinSamples && !exact {
@@ -293,7 +294,7 @@ func countSmallSamples(findings []baseline.Finding) (n int) {
 }
 
 // formatSampleCount formats the number of samples of a finding, "-" if there are none.
-func formatSampleCount(f baseline.Finding) string {
+func formatSampleCount(f baseline.Outcome) string {
 	if f.Summary.N == 0 {
 		return "-"
 	}
@@ -301,14 +302,14 @@ func formatSampleCount(f baseline.Finding) string {
 }
 
 // formatMargin formats the finding's margin as a signed percentage, "-" without samples.
-func formatMargin(f baseline.Finding) string {
+func formatMargin(f baseline.Outcome) string {
 	if f.Summary.N == 0 {
 		return "-"
 	}
 	return fmt.Sprintf("%+.0f %%", 100*f.Margin)
 }
 
-func writeFindingsJSON(w io.Writer, findings []baseline.Finding, problems []results.Problem, status int, sentence string) error {
+func writeFindingsJSON(w io.Writer, findings []baseline.Outcome, problems []results.Problem, status int, sentence string) error {
 	doc := struct {
 		Status   int                  `json:"status"`
 		Sentence string               `json:"sentence"`
@@ -326,37 +327,37 @@ func writeFindingsJSON(w io.Writer, findings []baseline.Finding, problems []resu
 
 // demoteNoisyKnown turns a known miss into Noise if its interval contains the known bound. The verdict Known goes by the
 // median alone, which does not show that the bound holds.
-func demoteNoisyKnown(findings []baseline.Finding) {
+func demoteNoisyKnown(findings []baseline.Outcome) {
 	for i := range findings {
 		f := &findings[i]
-		if f.Verdict == baseline.Known && f.Summary.Low < f.Summary.High && f.Summary.Covers(f.Entry.Known.Value) {
-			f.Verdict = baseline.Noise
+		if f.Verdict == verdict.KnownMiss && f.Summary.Low < f.Summary.High && f.Summary.Covers(f.Entry.Known.Value) {
+			f.Verdict = verdict.WithinNoise
 			f.Note = strings.TrimPrefix(f.Note+"; missed, and the interval contains the known bound "+f.Entry.Known.Text, "; ")
 		}
 	}
 }
 
 // writeReleaseNotes writes the section of release notes about the baselines: how many are met, and a row for each other one.
-func writeReleaseNotes(file string, findings []baseline.Finding) error {
+func writeReleaseNotes(file string, findings []baseline.Outcome) error {
 	var rows strings.Builder
 	met, applicable := 0, 0
 	for _, f := range findings {
-		if f.Verdict == baseline.NotApplicable {
+		if f.Verdict == verdict.NotApplicable {
 			continue
 		}
 		applicable++
-		if f.Verdict == baseline.Pass {
+		if f.Verdict == verdict.Pass {
 			met++
 			continue
 		}
-		verdict := string(f.Verdict)
-		if f.Verdict == baseline.Known {
-			verdict = "miss, within its known bound " + f.Entry.Known.Text
+		word := string(f.Verdict)
+		if f.Verdict == verdict.KnownMiss {
+			word = "miss, within its known bound " + f.Entry.Known.Text
 		}
 		if f.Note != "" {
-			verdict += " (" + f.Note + ")"
+			word += " (" + f.Note + ")"
 		}
-		fmt.Fprintf(&rows, "| %s | %s | %s | %s | %s | %s |\n", textfmt.MarkdownCell(f.Entry.Name), textfmt.EscapeMarkdown(verdict),
+		fmt.Fprintf(&rows, "| %s | %s | %s | %s | %s | %s |\n", textfmt.MarkdownCell(f.Entry.Name), textfmt.EscapeMarkdown(word),
 			textfmt.EscapeMarkdown(formatMeasured(f)), textfmt.EscapeMarkdown(f.Entry.Expected()), textfmt.MarkdownCell(f.Row), textfmt.EscapeMarkdown(f.Entry.Reason))
 	}
 	text := fmt.Sprintf("## Baselines\n\n%d of %s passed.\n", met, textfmt.Plural(applicable, "check"))

@@ -18,6 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 )
 
@@ -231,22 +232,22 @@ func TestCheckReadsWhyCasesAreMissing(t *testing.T) {
 
 func TestVerdictNeverContradictsTheFindings(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
-	verdicts := []baseline.Verdict{baseline.Pass, baseline.Pass, baseline.Pass, baseline.NotApplicable, baseline.Miss, baseline.Missing, baseline.Known, baseline.Noise, baseline.Busy}
+	verdicts := []verdict.Limit{verdict.Pass, verdict.Pass, verdict.Pass, verdict.NotApplicable, verdict.Miss, verdict.Missing, verdict.KnownMiss, verdict.WithinNoise, verdict.BusyMachine}
 	for range 2000 {
-		var findings []baseline.Finding
-		has := map[baseline.Verdict]bool{}
+		var findings []baseline.Outcome
+		has := map[verdict.Limit]bool{}
 		for range random.IntN(4) {
 			v := verdicts[random.IntN(len(verdicts))]
-			findings, has[v] = append(findings, baseline.Finding{Entry: &baseline.Entry{Name: string(v)}, Verdict: v}), true
+			findings, has[v] = append(findings, baseline.Outcome{Entry: &baseline.Entry{Name: string(v)}, Verdict: v}), true
 		}
 		allowKnown, all, incomplete := random.IntN(2) == 0, random.IntN(2) == 0, random.IntN(4) == 0
 		status, sentence := conclude(findings, allowKnown, all, incomplete)
-		open := has[baseline.Missing] || has[baseline.Noise] || has[baseline.Busy] || has[baseline.Known] && !allowKnown || incomplete
-		require.Equal(t, has[baseline.Miss] || all && has[baseline.Missing], status == cli.StatusMiss, sentence)
-		require.Equal(t, (has[baseline.Pass] || has[baseline.Known]) && !has[baseline.Miss] && !open, status == cli.StatusOK, sentence)
+		open := has[verdict.Missing] || has[verdict.WithinNoise] || has[verdict.BusyMachine] || has[verdict.KnownMiss] && !allowKnown || incomplete
+		require.Equal(t, has[verdict.Miss] || all && has[verdict.Missing], status == cli.StatusMiss, sentence)
+		require.Equal(t, (has[verdict.Pass] || has[verdict.KnownMiss]) && !has[verdict.Miss] && !open, status == cli.StatusOK, sentence)
 		require.Equal(t, status == cli.StatusMiss, strings.HasPrefix(sentence, "missed"), sentence)
 		require.Equal(t, status == cli.StatusOK, strings.HasPrefix(sentence, "all "), sentence)
-		require.False(t, status == cli.StatusOK && has[baseline.Known] && !strings.Contains(sentence, "known miss"), sentence)
+		require.False(t, status == cli.StatusOK && has[verdict.KnownMiss] && !strings.Contains(sentence, "known miss"), sentence)
 		if !allowKnown && !all && !incomplete {
 			require.Equal(t, baseline.Status(findings), status, "as validate judges")
 		}

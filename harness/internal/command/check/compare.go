@@ -12,8 +12,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/compare"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/threshold"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -125,7 +125,7 @@ func writeComparison(c *cli.Console, r *compare.Comparison, all bool) {
 	}
 	headline := r.Sentence
 	if len(r.Changes) > 0 && r.Status != cli.StatusOK {
-		if x := r.Changes[0]; x.Verdict == regression.Regress || x.Doubt {
+		if x := r.Changes[0]; x.Verdict == verdict.Regress || x.Doubt {
 			headline += fmt.Sprintf("; worst: %s %s %s", x.Title(), x.Unit, x.Change())
 		}
 	}
@@ -156,22 +156,22 @@ func writeComparison(c *cli.Console, r *compare.Comparison, all bool) {
 // writeComparisonTable prints the rows and their geometric means. Unless all is set, a long table omits equivalent rows.
 func writeComparisonTable(c *cli.Console, r *compare.Comparison, all bool) {
 	rows, others := benchio.SelectRows(r.WorstFirst(), all,
-		func(r *compare.Row) regression.Verdict { return regression.Verdict(r.Label()) },
-		func(r *compare.Row) bool { return r.Verdict == regression.Regress || r.Doubt })
+		func(r *compare.Row) verdict.Change { return verdict.Change(r.Label()) },
+		func(r *compare.Row) bool { return r.Verdict == verdict.Regress || r.Doubt })
 	t := cli.Table{Head: []string{"verdict", "benchmark", "unit", "old", "", "new", "", "change", "", ""}, Right: []bool{false, false, false, true, true, true, true, true, false, false}}
 	several := slices.ContainsFunc(r.Rows, func(row *compare.Row) bool { return row.Package != r.Rows[0].Package })
 	packages := map[string]bool{}
 	for _, row := range rows {
 		packages[row.Package] = true
-		verdict, colour := row.Label(), benchio.VerdictPaint[row.Verdict]
-		if row.Verdict == regression.Inconclusive && !row.Doubt && !row.Changed {
+		word, colour := row.Label(), benchio.VerdictPaint[row.Verdict]
+		if row.Verdict == verdict.Inconclusive && !row.Doubt && !row.Changed {
 			colour = cli.Dim
 		}
 		pkg := ""
 		if several {
 			pkg = benchio.ShortPackage(row.Package)
 		}
-		t.Add(cli.Text(verdict, colour), cli.Text(row.Title(), cli.Plain), cli.Text(row.Unit, cli.Plain),
+		t.Add(cli.Text(word, colour), cli.Text(row.Title(), cli.Plain), cli.Text(row.Unit, cli.Plain),
 			cli.Text(cli.Human(row.Old.Median, row.Unit), cli.Plain), cli.Text("± "+row.Old.Spread, cli.Dim), cli.Text(cli.Human(row.New.Median, row.Unit), cli.Plain), cli.Text("± "+row.New.Spread, cli.Dim),
 			cli.Text(row.Change(), colour), cli.Text(row.Test(), cli.Dim), cli.Text(pkg, cli.Dim))
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 const movedFile = "testdata/moved.txt.gz"
@@ -83,7 +84,7 @@ func gateAlarms(before, after []float64) bool {
 	}
 	screen := regression.DefaultPlan().Screen
 	r := regression.Judge([]regression.Series{{Screen: pairs[:screen], Confirm: pairs[screen:]}})[0]
-	return r.Verdict == regression.Regress || r.Unconfirmed
+	return r.Verdict == verdict.Regress || r.Unconfirmed
 }
 
 // TestFalseAlarmsOfMovedCode prints how often each rule says that moved code is slower, and compares it with the page.

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/perf/benchmath"
 
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // span is how many runs a tool has for both versions: what the gate takes at most, 12 pairs and 24 to confirm.
@@ -27,7 +28,7 @@ type rule struct {
 }
 
 var rules = []rule{
-	{"the pairs of `phantom gate`: regressed, or may have (status 1 or 3)", func(c *comparison) bool { r := c.gate(); return r.Verdict == regression.Regress || r.Unconfirmed }},
+	{"the pairs of `phantom gate`: regressed, or may have (status 1 or 3)", func(c *comparison) bool { r := c.gate(); return r.Verdict == verdict.Regress || r.Unconfirmed }},
 	{"github-action-benchmark, 200 % (its default)", func(c *comparison) bool { return c.lastRun() > 2 }},
 	{"github-action-benchmark, 110 %", func(c *comparison) bool { return c.lastRun() > 1.1 }},
 	{"benchstat, any change with p < 0.05", func(c *comparison) bool { return c.benchstat(c.oneAfterTheOther()) > 1 }},

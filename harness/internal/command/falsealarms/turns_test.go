@@ -18,6 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/gorunner"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/turns"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/study/experiment"
 )
 
@@ -91,7 +92,7 @@ func TestFalseAlarmsOfTurns(t *testing.T) {
 				of := func(column int) []float64 { return slices.Clone(columns[column][from : from+roundsEach]) }
 				for base := range 2 {
 					r, ratio := judgeTurns(of(base), of(1-base), slower), (&comparison{slower: slower}).benchstat(of(2+base), of(3-base))
-					for i, says := range []bool{r.Verdict == regression.Regress, r.Verdict == regression.Inconclusive && r.High > r.Floor && !turns.IsSmall(r), ratio > 1} {
+					for i, says := range []bool{r.Verdict == verdict.Regress, r.Verdict == verdict.Inconclusive && r.High > r.Floor && !turns.IsSmall(r), ratio > 1} {
 						if says {
 							counts[i]++
 						}
@@ -113,7 +114,7 @@ func TestFalseAlarmsOfTurns(t *testing.T) {
 func judgeTurns(base, head []float64, slower float64) *regression.Row {
 	var samples []turns.Sample
 	r := turns.Judge(nil, turns.Threshold, 1)
-	for n := 0; n < len(base) && r.Verdict == regression.Inconclusive; n++ {
+	for n := 0; n < len(base) && r.Verdict == verdict.Inconclusive; n++ {
 		samples = append(samples, turns.Sample{Layout: 1 + n, CPU: [2]float64{base[n], head[n] * slower}})
 		r = turns.Judge(samples, turns.Threshold, 1)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/threshold"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/study/experiment"
 )
 
@@ -72,7 +73,7 @@ func (m *gateRun) acceptRows(source, text string, rows []*regression.Row) {
 			continue
 		}
 		named = true
-		if a.Reason != "" && failsGate(r, m.spec.strict) && (r.Verdict != regression.Invalid || r.Note == experiment.EditedNote) {
+		if a.Reason != "" && failsGate(r, m.spec.strict) && (r.Verdict != verdict.Invalid || r.Note == experiment.EditedNote) {
 			r.Accepted = a.Reason
 		}
 	}

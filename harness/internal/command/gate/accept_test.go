@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
@@ -38,6 +39,6 @@ func TestGateOfAnAcceptedRegression(t *testing.T) {
 	require.NoError(t, json.Unmarshal(text, &r))
 	require.Len(t, r.Remarks, 4)
 	for _, row := range r.Rows {
-		require.Equal(t, row.Verdict == regression.Regress, row.Accepted != "", row.Unit)
+		require.Equal(t, row.Verdict == verdict.Regress, row.Accepted != "", row.Unit)
 	}
 }

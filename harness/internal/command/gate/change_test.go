@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
@@ -69,8 +70,8 @@ func judgeChange(t *testing.T, flags ...string) (r regression.Record, out string
 }
 
 // outcomes returns the worst verdict of each benchmark on its allocations, or on the whole of it.
-func outcomes(r regression.Record) map[string]regression.Verdict {
-	verdicts := map[string]regression.Verdict{}
+func outcomes(r regression.Record) map[string]verdict.Change {
+	verdicts := map[string]verdict.Change{}
 	for _, row := range r.Rows {
 		if row.Unit == "" || row.Unit == "allocs/op" {
 			verdicts[row.Benchmark] = row.Verdict
@@ -95,7 +96,7 @@ func TestGateMeasuresWhatExecutesTheChange(t *testing.T) {
 	})
 	r, out := judgeChange(t)
 	require.Equal(t, cli.StatusMiss, r.Status, out)
-	require.Equal(t, map[string]regression.Verdict{"Pack": regression.Regress, "Order": regression.Regress, "Crash/second": regression.Regress, "Broken": regression.Invalid, "Crash/first": regression.Invalid}, outcomes(r))
+	require.Equal(t, map[string]verdict.Change{"Pack": verdict.Regress, "Order": verdict.Regress, "Crash/second": verdict.Regress, "Broken": verdict.Invalid, "Crash/first": verdict.Invalid}, outcomes(r))
 	require.Equal(t, []regression.ChangedFile{
 		{Name: "README.md", Why: "no benchmark is built from it or names it"},
 		{Name: "cold.go", Why: "no compared benchmark executes the change"},
@@ -269,7 +270,7 @@ func TestShardsMergeIntoOneVerdict(t *testing.T) {
 	_, errs, status := x.gate(t.Context(), "--merge", "--out", all, second, first)
 	require.Equal(t, cli.StatusMiss, status, errs)
 	r := readGateRecord(t, filepath.Join(all, "gate.json"))
-	require.Equal(t, map[string]regression.Verdict{"A": regression.Equivalent, "B": regression.Regress, "C": regression.Equivalent}, outcomes(r))
+	require.Equal(t, map[string]verdict.Change{"A": verdict.Equivalent, "B": verdict.Regress, "C": verdict.Equivalent}, outcomes(r))
 	require.Len(t, r.Causes, 1)
 	require.True(t, slices.ContainsFunc(r.Causes[0].FlameGraphs, func(name string) bool { return strings.Contains(name, "alloc_space") }))
 	page, err := os.ReadFile(filepath.Join(all, "report.html"))
@@ -296,7 +297,7 @@ func TestEveryChangeTouchesAFileThatDoesNotParse(t *testing.T) {
 		files[changed] = text
 		commitChange(t, files)
 		r, out := judgeChange(t, "--no-turns", "--layouts=1")
-		require.Equal(t, map[string]regression.Verdict{"Order": regression.Regress}, outcomes(r), out)
+		require.Equal(t, map[string]verdict.Change{"Order": verdict.Regress}, outcomes(r), out)
 		require.Contains(t, out, "every change counts for the benchmarks that are built from order.go")
 	}
 }

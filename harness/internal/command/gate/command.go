@@ -18,6 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/threshold"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 	"github.com/phantomdb/phantomdb/harness/internal/study/experiment"
 )
@@ -216,7 +217,7 @@ func (m *gateRun) failedRowsCommand(rows []*regression.Row) string {
 	var names, packages []string
 	var cases []experiment.Case
 	for _, r := range rows {
-		if r.Verdict != regression.Gone && r.Benchmark != regression.WholePackage && !r.LeftOut && failsGate(r, m.spec.strict) {
+		if r.Verdict != verdict.Gone && r.Benchmark != regression.WholePackage && !r.LeftOut && failsGate(r, m.spec.strict) {
 			names, packages = append(names, m.RunName(caseOf(r))), append(packages, m.FolderOf(r.Package))
 			cases = append(cases, experiment.Case{Pkg: r.Package, Name: r.Benchmark})
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/drive/turns"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/study/experiment"
 )
 
@@ -26,7 +27,7 @@ func (m *gateRun) countingStep(i int) step {
 	n := m.pairsOf(i)
 	isWorse := func(r *regression.Row) bool {
 		// In the short runs of a screened benchmark, the share of the set-up can round to the same wrong count several times.
-		isShort := !m.leads(i) && r.Verdict == regression.Regress && n < regression.MinPairs
+		isShort := !m.leads(i) && r.Verdict == verdict.Regress && n < regression.MinPairs
 		return r.Class.IsCount() && (isShort || (n < experiment.CountingPairs && r.Unconfirmed))
 	}
 	if m.NeedsPairs(i) && (n == 0 || slices.ContainsFunc(m.pairRows(i), isWorse)) {
@@ -67,7 +68,7 @@ func (m *gateRun) nextStep(i int, e effort) step {
 
 // isCostlier reports whether a row shows a slowdown that fails the gate. The benchmark's other costs need no verdict then.
 func (m *gateRun) isCostlier(r *regression.Row) bool {
-	return isCost(r) && r.Verdict == regression.Regress && !m.isAccepted(r)
+	return isCost(r) && r.Verdict == verdict.Regress && !m.isAccepted(r)
 }
 
 // limit returns a usual limit, or that of a suspect if a row looks worse.
@@ -147,7 +148,7 @@ func needsSample(r *regression.Row) bool {
 	if r.Low > 0 && !excludes(r, 1) {
 		enough *= 2 // it is slower, and the estimate may yet pass the threshold
 	}
-	return r.Verdict == regression.Inconclusive && !isNoWorse && (r.Pairs < enough || (!excludes(r, 1) && !turns.IsSmall(r)))
+	return r.Verdict == verdict.Inconclusive && !isNoWorse && (r.Pairs < enough || (!excludes(r, 1) && !turns.IsSmall(r)))
 }
 
 // pairsSpeak reports whether many samples have not decided a benchmark's turns, while its pairs rule out a slowdown.

@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/threshold"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/study/experiment"
 )
 
@@ -95,9 +96,9 @@ func (m *gateRun) pairRows(i int) []*regression.Row {
 			r.Note = ""
 		}
 		if r.P < sequentialAlpha/float64(m.Comparisons(i)) && least > float64(r.Floor)/2 {
-			r.Verdict, r.Confirmed, r.Unconfirmed, r.Note = regression.Improve, true, false, ""
+			r.Verdict, r.Confirmed, r.Unconfirmed, r.Note = verdict.Improve, true, false, ""
 			if r.Worse() > 0 {
-				r.Verdict = regression.Regress
+				r.Verdict = verdict.Regress
 			}
 		}
 	}
@@ -130,7 +131,7 @@ func (m *gateRun) countRegressed() (count int) {
 
 func (m *gateRun) hasRegressed(i int) bool {
 	return slices.ContainsFunc(m.rowsOf(i), func(r *regression.Row) bool {
-		return r.Verdict == regression.Regress && m.spec.asksFor(r) && !m.isAccepted(r)
+		return r.Verdict == verdict.Regress && m.spec.asksFor(r) && !m.isAccepted(r)
 	})
 }
 
@@ -141,7 +142,7 @@ func (m *gateRun) concludeScreening(i int, rows []*regression.Row, screened int,
 		isUnseen := r.Class == regression.CPU && r.Pairs == 0 && m.RoleOf(i) != experiment.Incidental
 		return (isCost(r) && looksWorse(r)) || isUnseen
 	}
-	hasRegressed := slices.ContainsFunc(rows, func(r *regression.Row) bool { return isCost(r) && r.Verdict == regression.Regress })
+	hasRegressed := slices.ContainsFunc(rows, func(r *regression.Row) bool { return isCost(r) && r.Verdict == verdict.Regress })
 	if k := slices.IndexFunc(rows, isOpen); k >= 0 && isDecided && !hasRegressed {
 		return slices.DeleteFunc(rows, func(r *regression.Row) bool { return r.Class == regression.CPU && r.Pairs == 0 }), screened
 	} else if k >= 0 && !hasRegressed {
@@ -169,7 +170,7 @@ func isCost(r *regression.Row) bool { return slices.Contains(costUnits, r.Unit) 
 func isCPUTime(r *regression.Row) bool { return r.Unit == unitname.ProcessCPU || r.Unit == "cpu-ns/op" }
 
 func lacksVerdict(r *regression.Row) bool {
-	return r.Verdict == regression.Inconclusive || r.Verdict == regression.Unstable
+	return r.Verdict == verdict.Inconclusive || r.Verdict == verdict.Unstable
 }
 
 // slowdown returns how much worse the estimate of a row is. That of a rate is the rise of the time.
@@ -196,7 +197,7 @@ func isDoubtful(r *regression.Row) bool {
 
 // decidesCost reports whether a row says if its benchmark costs more.
 func decidesCost(r *regression.Row) bool {
-	isJudged := r.Verdict == regression.Equivalent || r.Verdict == regression.Improve || r.Verdict == regression.Regress
+	isJudged := r.Verdict == verdict.Equivalent || r.Verdict == verdict.Improve || r.Verdict == verdict.Regress
 	isNoWorse := excludes(r, 1) || (r.Class == regression.CPU && r.Pairs >= turns.UsualSamples && turns.IsSmall(r))
 	return isCost(r) && (isJudged || (lacksVerdict(r) && isNoWorse))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/threshold"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/study/experiment"
 )
 
@@ -20,9 +21,9 @@ func failsGate(r *regression.Row, strict bool) bool {
 		return false
 	}
 	switch r.Verdict {
-	case regression.Regress, regression.Invalid, regression.Gone:
+	case verdict.Regress, verdict.Invalid, verdict.Gone:
 		return true
-	case regression.Inconclusive, regression.Unstable:
+	case verdict.Inconclusive, verdict.Unstable:
 		return strict || r.Unconfirmed || r.LeftOut || r.Undecided
 	}
 	return false
@@ -57,7 +58,7 @@ func conclude(r *regression.Record, s *gateSpec) {
 	}
 	// The account of the files says whether a benchmark that the gate has chosen and cannot compare was needed.
 	isAside := func(row *regression.Row) bool {
-		return row.Unit == "" && (row.Warning || (row.Verdict == regression.New && s.selectsChanged))
+		return row.Unit == "" && (row.Warning || (row.Verdict == verdict.New && s.selectsChanged))
 	}
 	status, sentence := t.status(s)
 	switch hasNoRow := t.blind == 0 && !slices.ContainsFunc(r.Rows, func(row *regression.Row) bool { return !isAside(row) }); {
@@ -124,7 +125,7 @@ func tallyRows(rows []*regression.Row, s *gateSpec) (t tally) {
 			t.excused++
 		case r.Warning && !r.LeftOut: // the coverage counts the others
 			t.warnings++
-		case fails && r.Verdict == regression.Regress:
+		case fails && r.Verdict == verdict.Regress:
 			t.regressed++
 		case fails && r.Unconfirmed:
 			t.doubtful++
@@ -134,11 +135,11 @@ func tallyRows(rows []*regression.Row, s *gateSpec) (t tally) {
 			t.leftOut++
 		case fails:
 			t.unjudged++
-		case !s.asksFor(r) || r.Verdict == regression.New:
-		case r.Unit == "errors/op" && r.Verdict == regression.Equivalent: // that nothing fails says nothing about the cost
-		case r.Unit == "" && r.Verdict == regression.Equivalent:
+		case !s.asksFor(r) || r.Verdict == verdict.New:
+		case r.Unit == "errors/op" && r.Verdict == verdict.Equivalent: // that nothing fails says nothing about the cost
+		case r.Unit == "" && r.Verdict == verdict.Equivalent:
 			t.same++
-		case r.Verdict == regression.Equivalent || r.Verdict == regression.Improve || (r.Class == regression.CPU && decidesCost(r)) || (r.NeedsConfirmation() && r.Worse() < 0):
+		case r.Verdict == verdict.Equivalent || r.Verdict == verdict.Improve || (r.Class == regression.CPU && decidesCost(r)) || (r.NeedsConfirmation() && r.Worse() < 0):
 			t.passed++ // probably better is no failure
 		default:
 			t.undecided++

@@ -19,6 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/threshold"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // newWorkScript returns sides without testdata/gate, with the benchmarks Work/k=0 and so on. They print base, except
@@ -187,12 +188,12 @@ func TestThresholdOfUnmeasuredBenchmark(t *testing.T) {
 func TestVerdictNeverContradictsTheRows(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	kinds := []regression.Row{
-		{Verdict: regression.Equivalent}, {Verdict: regression.New}, {Verdict: regression.Gone}, {Verdict: regression.Invalid}, {Verdict: regression.Inconclusive, LeftOut: true},
-		{Unit: "ns/op", Class: regression.Time, Pairs: 1, Verdict: regression.Inconclusive, LeftOut: true},
-		{Unit: "errors/op", Class: regression.Counter, Pairs: 6, Verdict: regression.Equivalent},
+		{Verdict: verdict.Equivalent}, {Verdict: verdict.New}, {Verdict: verdict.Gone}, {Verdict: verdict.Invalid}, {Verdict: verdict.Inconclusive, LeftOut: true},
+		{Unit: "ns/op", Class: regression.Time, Pairs: 1, Verdict: verdict.Inconclusive, LeftOut: true},
+		{Unit: "errors/op", Class: regression.Counter, Pairs: 6, Verdict: verdict.Equivalent},
 	}
 	for _, r := range []regression.Row{{Unit: "ns/op", Class: regression.Time, Pairs: 6}, {Unit: "allocs/op", Class: regression.Counter, Pairs: 6}} {
-		for _, r.Verdict = range []regression.Verdict{regression.Equivalent, regression.Equivalent, regression.Improve, regression.Regress, regression.Unstable, regression.Inconclusive} {
+		for _, r.Verdict = range []verdict.Change{verdict.Equivalent, verdict.Equivalent, verdict.Improve, verdict.Regress, verdict.Unstable, verdict.Inconclusive} {
 			kinds = append(kinds, r)
 		}
 		r.Unconfirmed = true
@@ -212,16 +213,16 @@ func TestVerdictNeverContradictsTheRows(t *testing.T) {
 				return (s.failOn == threshold.FailOnAll || x.Class != regression.Time) && is(x)
 			})
 		}
-		regressed := has(func(x *regression.Row) bool { return x.Verdict == regression.Regress })
+		regressed := has(func(x *regression.Row) bool { return x.Verdict == verdict.Regress })
 		undecided := has(func(x *regression.Row) bool {
-			return x.Verdict == regression.Inconclusive || x.Verdict == regression.Unstable
+			return x.Verdict == verdict.Inconclusive || x.Verdict == verdict.Unstable
 		})
 		unjudged := has(func(x *regression.Row) bool {
-			return x.LeftOut || x.Unconfirmed || x.Verdict == regression.Gone || x.Verdict == regression.Invalid
+			return x.LeftOut || x.Unconfirmed || x.Verdict == verdict.Gone || x.Verdict == verdict.Invalid
 		})
 		measured := slices.ContainsFunc(r.Rows, func(x *regression.Row) bool { return x.Pairs > 0 })
 		passed := has(func(x *regression.Row) bool {
-			return (x.Verdict == regression.Equivalent || x.Verdict == regression.Improve) && (x.Pairs > 0) == measured && x.Unit != "errors/op"
+			return (x.Verdict == verdict.Equivalent || x.Verdict == verdict.Improve) && (x.Pairs > 0) == measured && x.Unit != "errors/op"
 		})
 		require.Equal(t, regressed, r.Status == cli.StatusMiss, r.Sentence)
 		require.Equal(t, regressed, len(r.Sentence) > 1 && strings.HasPrefix(r.Sentence[1:], " regressed"), r.Sentence)

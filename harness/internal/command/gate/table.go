@@ -8,12 +8,13 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // writeGate prints the verdicts, the causes and the reliability of the gate.
 func writeGate(c *cli.Console, r *regression.Record, s *gateSpec) {
 	rows, others := benchio.SelectRows(regression.WorstFirst(r.Rows), s.all,
-		func(r *regression.Row) regression.Verdict { return regression.Verdict(r.Label()) },
+		func(r *regression.Row) verdict.Change { return verdict.Change(r.Label()) },
 		func(r *regression.Row) bool {
 			return !r.LeftOut && (failsGate(r, s.strict) || r.Accepted != "" || r.Warning)
 		})

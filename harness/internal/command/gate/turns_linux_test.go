@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/instructions"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
 
@@ -98,8 +99,8 @@ func newWorkSides(t *testing.T) *bench {
 	return &bench{cli.ExecGo, cli.ExecProgram}
 }
 
-func verdictsOf(r regression.Record, unit string) map[string]regression.Verdict {
-	verdicts := map[string]regression.Verdict{}
+func verdictsOf(r regression.Record, unit string) map[string]verdict.Change {
+	verdicts := map[string]verdict.Change{}
 	for _, row := range r.Rows {
 		if row.Unit == unit {
 			verdicts[row.Benchmark] = row.Verdict
@@ -131,7 +132,7 @@ func TestRealTurnsCountOnlyTimedWork(t *testing.T) {
 	require.Equal(t, cli.StatusMiss, status, out+errs)
 	require.NotContains(t, errs, "no turns")
 	r := readGateRecord(t, "out/gate.json")
-	require.Equal(t, map[string]regression.Verdict{"Late/sub": regression.Regress, "Untimed/reset": regression.Equivalent, "Untimed/loop": regression.Equivalent}, verdictsOf(r, unitname.TurnCPU), out)
+	require.Equal(t, map[string]verdict.Change{"Late/sub": verdict.Regress, "Untimed/reset": verdict.Equivalent, "Untimed/loop": verdict.Equivalent}, verdictsOf(r, unitname.TurnCPU), out)
 	require.Zero(t, requireCulprit(t, r, "Late/sub").Head, "profiles name it")
 }
 

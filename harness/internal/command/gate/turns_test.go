@@ -21,7 +21,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/unitname"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -190,7 +190,7 @@ func TestCostlierBenchmarkNeverPasses(t *testing.T) {
 
 // The first pairs are too noisy for a verdict, and the later ones have one.
 func TestLaterPairsDecideOpenRows(t *testing.T) {
-	for slower, want := range map[int]regression.Verdict{0: regression.Equivalent, 400: regression.Regress} {
+	for slower, want := range map[int]verdict.Change{0: verdict.Equivalent, 400: verdict.Regress} {
 		s := newScript(t)
 		s.line = func(side, _ string, run int) string {
 			switch pair := (run - 1) / 2; {
@@ -206,7 +206,7 @@ func TestLaterPairsDecideOpenRows(t *testing.T) {
 			out, errs, status := s.gate(t.Context(), "--budget=3m", "--out=out", "--strict")
 			r := readGateRecord(t, "out/gate.json")
 			require.Equal(t, want, r.Rows[0].Verdict, out+errs)
-			require.Equal(t, want == regression.Regress, status == cli.StatusMiss)
+			require.Equal(t, want == verdict.Regress, status == cli.StatusMiss)
 			require.Greater(t, r.Rows[0].Pairs, 30)
 		})
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/command/report"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/present/flamegraph"
 	"github.com/phantomdb/phantomdb/harness/internal/present/webpage"
 	"github.com/phantomdb/phantomdb/harness/measure"
@@ -100,7 +101,7 @@ func WritePage(w io.Writer, r *regression.Record, readGraph func(name string) ([
 			line.ShortPackage = strings.TrimPrefix(row.Package, v.Project+"/")
 		}
 		switch {
-		case row.Verdict == regression.Equivalent:
+		case row.Verdict == verdict.Equivalent:
 			v.Equivalent = append(v.Equivalent, line)
 		case row.LeftOut:
 			v.LeftOut = append(v.LeftOut, line)
@@ -125,11 +126,11 @@ func (r pageRow) Name() string {
 // rowClass returns the CSS class of a row's verdict.
 func rowClass(r pageRow) string {
 	switch {
-	case r.Accepted != "", r.Warning, r.Unconfirmed, r.Undecided, r.Verdict == regression.Invalid, r.Verdict == regression.Gone:
+	case r.Accepted != "", r.Warning, r.Unconfirmed, r.Undecided, r.Verdict == verdict.Invalid, r.Verdict == verdict.Gone:
 		return "v-missing"
-	case r.Verdict == regression.Regress:
+	case r.Verdict == verdict.Regress:
 		return "v-miss"
-	case r.Verdict == regression.Improve:
+	case r.Verdict == verdict.Improve:
 		return "v-pass"
 	}
 	return "v-not"

@@ -46,7 +46,7 @@ func reportGate(out io.Writer, getenv func(string) string, failOn, folder, prefi
 		return 0, err
 	}
 	summary := filepath.Join(folder, "summary.md")
-	v := verdict{failOn: failOn, prefix: prefix}
+	v := conclusion{failOn: failOn, prefix: prefix}
 	switch {
 	case ofSQL != nil:
 		record = &regression.Record{Status: ofSQL.Status}

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // An sqlRecord has what the action needs of the JSON of phantom versus.
@@ -19,18 +19,18 @@ type sqlRecord struct {
 // An sqlJudgement is the verdict on a statement of the workload or of the migration, or on a changed object.
 type sqlJudgement struct {
 	Place            string
-	Verdict          regression.Verdict
+	Verdict          verdict.Change
 	Suspect, Warning bool
 	Reasons          []string
 }
 
 // judgeSQL records each regression, and what has no verdict. The gate has applied failOn to the times, so its status is the job's.
-func (v *verdict) judgeSQL(r *sqlRecord) {
+func (v *conclusion) judgeSQL(r *sqlRecord) {
 	var failures []annotation
 	for _, j := range slices.Concat(r.Statements, r.Migration.Locks, r.Changes) {
 		text := annotation{text: j.Place + ": " + strings.Join(j.Reasons, "; ")}
 		switch {
-		case j.Verdict != regression.Regress && j.Verdict != regression.Invalid && !j.Suspect:
+		case j.Verdict != verdict.Regress && j.Verdict != verdict.Invalid && !j.Suspect:
 		case j.Warning || r.Status == cli.StatusOK:
 			v.warnings = append(v.warnings, text)
 		default:

@@ -18,11 +18,11 @@ func TestSQLWithoutAVerdictFailsTheJob(t *testing.T) {
 	} {
 		var r sqlRecord
 		require.NoError(t, json.Unmarshal([]byte(text), &r))
-		usual, lenient := verdict{failOn: "cpu"}, verdict{failOn: "never"}
+		usual, lenient := conclusion{failOn: "cpu"}, conclusion{failOn: "never"}
 		usual.judgeSQL(&r)
 		lenient.judgeSQL(&r)
-		require.Equal(t, verdict{failOn: "cpu", status: r.Status, errors: []annotation{{text: want}}}, usual)
-		require.Equal(t, verdict{failOn: "never", warnings: usual.errors}, lenient)
+		require.Equal(t, conclusion{failOn: "cpu", status: r.Status, errors: []annotation{{text: want}}}, usual)
+		require.Equal(t, conclusion{failOn: "never", warnings: usual.errors}, lenient)
 	}
 }
 

@@ -9,11 +9,12 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// A verdict is the result of a gate for a CI job.
-type verdict struct {
+// A conclusion is the result of a gate for a CI job.
+type conclusion struct {
 	failOn, prefix string
 
 	status           int
@@ -30,7 +31,7 @@ type annotation struct {
 // judge records each regressed, unconfirmed, invalid or missing row that is not accepted, what was left out, and the blind files.
 // The gate has marked the rows that only warn. The other rows fail the job if they have regressed, were left out, leave a CPU cost
 // open or belong to a benchmark that fails, and with failOn "all" in any case. Blind files fail it too.
-func (v *verdict) judge(r *regression.Record) {
+func (v *conclusion) judge(r *regression.Record) {
 	add := func(a annotation, fails bool) {
 		if a.file == "" && len(r.Changed) == 1 {
 			a.file = r.Changed[0]
@@ -47,13 +48,13 @@ func (v *verdict) judge(r *regression.Record) {
 		add(annotation{text: strings.Join(r.Coverage.Gaps(), "; ")}, fails)
 	}
 	for _, row := range regression.WorstFirst(r.Rows) {
-		isMissing := row.Verdict == regression.Gone || row.Verdict == regression.Invalid
-		if row.Accepted == "" && (row.Verdict == regression.Regress || isMissing || row.Unconfirmed || row.Undecided) {
+		isMissing := row.Verdict == verdict.Gone || row.Verdict == verdict.Invalid
+		if row.Accepted == "" && (row.Verdict == verdict.Regress || isMissing || row.Unconfirmed || row.Undecided) {
 			isCPUCost := row.Undecided || row.Class == regression.CPU || row.Unit == regression.Instructions || (row.Unconfirmed && !row.Class.IsCount())
-			isBroken := row.Verdict == regression.Invalid && row.Unit == "" // a row with a unit only lacks pairs
-			alwaysFails := row.Verdict == regression.Regress || isCPUCost || isBroken
+			isBroken := row.Verdict == verdict.Invalid && row.Unit == "" // a row with a unit only lacks pairs
+			alwaysFails := row.Verdict == verdict.Regress || isCPUCost || isBroken
 			add(annotate(row, r.Causes), !row.Warning && (v.failOn == "all" || alwaysFails))
-			v.timesWarned = v.timesWarned || (row.Warning && row.Verdict == regression.Regress)
+			v.timesWarned = v.timesWarned || (row.Warning && row.Verdict == verdict.Regress)
 		}
 	}
 	// They come last, so that many of them do not hide a regression.
@@ -88,7 +89,7 @@ func describeRow(row *regression.Row) string {
 	switch {
 	case row.Undecided:
 		return "the CPU cost of " + name + " has no verdict: raise the budget or the threshold"
-	case (row.Pairs == 0 || row.Verdict == regression.Invalid) && row.Note != "":
+	case (row.Pairs == 0 || row.Verdict == verdict.Invalid) && row.Note != "":
 		return fmt.Sprintf("%s is %s: %s", name, row.Verdict, truncateNote(row.Note))
 	case row.Pairs == 0:
 		return fmt.Sprintf("%s is %s", name, row.Verdict)
@@ -97,7 +98,7 @@ func describeRow(row *regression.Row) string {
 	if row.Base > 0 {
 		text += ", " + row.Change()
 	}
-	if row.Verdict != regression.Regress {
+	if row.Verdict != verdict.Regress {
 		text += " but not significantly"
 	}
 	return text
@@ -116,7 +117,7 @@ func truncateNote(note string) string {
 }
 
 // warningNote returns a note that explains why a regression of times did not fail the job, "" if there was none.
-func (v *verdict) warningNote() string {
+func (v *conclusion) warningNote() string {
 	if !v.timesWarned {
 		return ""
 	}
@@ -128,7 +129,7 @@ func (v *verdict) warningNote() string {
 }
 
 // setUnmeasured sets the verdict for a gate that ended early, from its log.
-func (v *verdict) setUnmeasured(log string) {
+func (v *conclusion) setUnmeasured(log string) {
 	v.status = cli.StatusBadInput
 	v.errors = []annotation{{text: textfmt.LastLines(log, 10)}}
 }
@@ -146,7 +147,7 @@ func unmeasuredSummary(log string) string {
 const maxAnnotations = 10
 
 // annotations returns the annotations as GitHub workflow commands.
-func (v *verdict) annotations() (list []string) {
+func (v *conclusion) annotations() (list []string) {
 	for _, kind := range []struct {
 		name  string
 		texts []annotation

@@ -11,25 +11,26 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // The user chooses what fails a job; everything that fails the gate is reported.
 func TestVerdictsThatFailAJob(t *testing.T) {
-	counter := &regression.Row{Benchmark: "A", Unit: "allocs/op", Class: regression.Counter, Verdict: regression.Regress, Pairs: 6, Base: 1, Head: 2, Effect: 1}
-	slower := &regression.Row{Benchmark: "A", Unit: "ns/op", Class: regression.Time, Verdict: regression.Regress, Pairs: 6, Base: 100, Head: 200, Effect: 1}
-	warned := &regression.Row{Benchmark: "A", Unit: "ns/op", Class: regression.Time, Verdict: regression.Regress, Warning: true, Pairs: 6, Base: 100, Head: 200, Effect: 1}
-	leftOut := &regression.Row{Benchmark: "D", Verdict: regression.Inconclusive, LeftOut: true}
-	untimed := &regression.Row{Benchmark: "E", Unit: "ns/op", Class: regression.Time, Verdict: regression.Inconclusive, LeftOut: true, Warning: true, Pairs: 1}
-	perhaps := &regression.Row{Benchmark: "A", Unit: "B/op", Class: regression.Counter, Verdict: regression.Inconclusive, Unconfirmed: true, Pairs: 6, Base: 100, Head: 200, Effect: 1}
-	gone := &regression.Row{Benchmark: "B", Verdict: regression.Gone}
-	accepted := &regression.Row{Benchmark: "A", Unit: "allocs/op", Class: regression.Counter, Verdict: regression.Regress, Accepted: "a checksum is worth it", Pairs: 6}
-	fine := &regression.Row{Benchmark: "C", Unit: "ns/op", Class: regression.Time, Verdict: regression.Equivalent, Pairs: 6}
-	costlier := &regression.Row{Benchmark: "A", Unit: "turn-cpu-ns/op", Class: regression.CPU, Verdict: regression.Regress, Pairs: 10, Base: 100, Head: 103, Effect: 0.03}
-	undecided := &regression.Row{Benchmark: "A", Unit: "turn-cpu-ns/op", Class: regression.CPU, Verdict: regression.Inconclusive, Undecided: true}
-	leak := &regression.Row{Benchmark: "A", Unit: "kept-B/op", Class: regression.Counter, Verdict: regression.Regress, Pairs: 6, Head: 16384}
-	broken := &regression.Row{Benchmark: "G", Verdict: regression.Invalid, Note: "panic: no table"}
-	excused := &regression.Row{Benchmark: "G", Verdict: regression.Invalid, Note: "panic: no table", Warning: true}
-	fewPairs := &regression.Row{Benchmark: "A", Unit: "B/op", Class: regression.Counter, Verdict: regression.Invalid, Pairs: 1}
+	counter := &regression.Row{Benchmark: "A", Unit: "allocs/op", Class: regression.Counter, Verdict: verdict.Regress, Pairs: 6, Base: 1, Head: 2, Effect: 1}
+	slower := &regression.Row{Benchmark: "A", Unit: "ns/op", Class: regression.Time, Verdict: verdict.Regress, Pairs: 6, Base: 100, Head: 200, Effect: 1}
+	warned := &regression.Row{Benchmark: "A", Unit: "ns/op", Class: regression.Time, Verdict: verdict.Regress, Warning: true, Pairs: 6, Base: 100, Head: 200, Effect: 1}
+	leftOut := &regression.Row{Benchmark: "D", Verdict: verdict.Inconclusive, LeftOut: true}
+	untimed := &regression.Row{Benchmark: "E", Unit: "ns/op", Class: regression.Time, Verdict: verdict.Inconclusive, LeftOut: true, Warning: true, Pairs: 1}
+	perhaps := &regression.Row{Benchmark: "A", Unit: "B/op", Class: regression.Counter, Verdict: verdict.Inconclusive, Unconfirmed: true, Pairs: 6, Base: 100, Head: 200, Effect: 1}
+	gone := &regression.Row{Benchmark: "B", Verdict: verdict.Gone}
+	accepted := &regression.Row{Benchmark: "A", Unit: "allocs/op", Class: regression.Counter, Verdict: verdict.Regress, Accepted: "a checksum is worth it", Pairs: 6}
+	fine := &regression.Row{Benchmark: "C", Unit: "ns/op", Class: regression.Time, Verdict: verdict.Equivalent, Pairs: 6}
+	costlier := &regression.Row{Benchmark: "A", Unit: "turn-cpu-ns/op", Class: regression.CPU, Verdict: verdict.Regress, Pairs: 10, Base: 100, Head: 103, Effect: 0.03}
+	undecided := &regression.Row{Benchmark: "A", Unit: "turn-cpu-ns/op", Class: regression.CPU, Verdict: verdict.Inconclusive, Undecided: true}
+	leak := &regression.Row{Benchmark: "A", Unit: "kept-B/op", Class: regression.Counter, Verdict: verdict.Regress, Pairs: 6, Head: 16384}
+	broken := &regression.Row{Benchmark: "G", Verdict: verdict.Invalid, Note: "panic: no table"}
+	excused := &regression.Row{Benchmark: "G", Verdict: verdict.Invalid, Note: "panic: no table", Warning: true}
+	fewPairs := &regression.Row{Benchmark: "A", Unit: "B/op", Class: regression.Counter, Verdict: verdict.Invalid, Pairs: 1}
 	for _, c := range []struct {
 		failOn           string
 		gate             int
@@ -55,11 +56,11 @@ func TestVerdictsThatFailAJob(t *testing.T) {
 		{"counters", cli.StatusOK, []*regression.Row{accepted, warned}, cli.StatusOK, 0, 1},
 		{"counters", cli.StatusOK, []*regression.Row{untimed}, cli.StatusOK, 0, 1},
 		{"counters", cli.StatusMissing, []*regression.Row{leftOut, untimed}, cli.StatusMissing, 1, 0},
-		{"all", cli.StatusMissing, []*regression.Row{{Benchmark: "F", Verdict: regression.New}}, cli.StatusMissing, 1, 0},
-		{"counters", cli.StatusMissing, []*regression.Row{{Benchmark: "F", Verdict: regression.New}}, cli.StatusOK, 0, 1},
+		{"all", cli.StatusMissing, []*regression.Row{{Benchmark: "F", Verdict: verdict.New}}, cli.StatusMissing, 1, 0},
+		{"counters", cli.StatusMissing, []*regression.Row{{Benchmark: "F", Verdict: verdict.New}}, cli.StatusOK, 0, 1},
 		{"never", cli.StatusMissing, []*regression.Row{leftOut}, cli.StatusOK, 0, 1},
 	} {
-		v := verdict{failOn: c.failOn}
+		v := conclusion{failOn: c.failOn}
 		v.judge(&regression.Record{Status: c.gate, Rows: c.rows, Coverage: regression.CoverageOf(c.rows)})
 		require.Equal(t, c.status, v.status, c)
 		require.Len(t, v.errors, c.errors, c)
@@ -72,10 +73,10 @@ func TestVerdictsThatFailAJob(t *testing.T) {
 
 // GitHub shows ten annotations of a kind, and reads the names of strangers' benchmarks.
 func TestAnnotations(t *testing.T) {
-	v := verdict{failOn: "all", prefix: "sub/"}
+	v := conclusion{failOn: "all", prefix: "sub/"}
 	r := &regression.Record{Status: cli.StatusMissing, Changed: []string{"a,b.go"}}
 	for i := range 12 {
-		r.Rows = append(r.Rows, &regression.Row{Benchmark: fmt.Sprintf("X%d\n::notice::50%%", i), Verdict: regression.Gone})
+		r.Rows = append(r.Rows, &regression.Row{Benchmark: fmt.Sprintf("X%d\n::notice::50%%", i), Verdict: verdict.Gone})
 	}
 	v.judge(r)
 	lines := v.annotations()
@@ -85,10 +86,10 @@ func TestAnnotations(t *testing.T) {
 }
 
 func TestRegressionIsAnnotatedAtItsLine(t *testing.T) {
-	v := verdict{failOn: "cpu", prefix: "sub/"}
+	v := conclusion{failOn: "cpu", prefix: "sub/"}
 	v.judge(&regression.Record{
 		Status: cli.StatusMiss, Changed: []string{"a.go", "b.go"},
-		Rows: []*regression.Row{{Benchmark: "B", Unit: regression.Instructions, Class: regression.Counter, Verdict: regression.Regress, Pairs: 2, Base: 100, Head: 102, Effect: 0.02}},
+		Rows: []*regression.Row{{Benchmark: "B", Unit: regression.Instructions, Class: regression.Counter, Verdict: verdict.Regress, Pairs: 2, Base: 100, Head: 102, Effect: 0.02}},
 		Causes: []regression.Cause{
 			{Benchmark: "A", Culprits: []regression.Culprit{{Function: "p.a", File: "a.go", Line: 3}}},
 			{Benchmark: "B", Culprits: []regression.Culprit{{Function: "p.b", File: "b.go", Line: 7, Base: 10, Head: 12}}},

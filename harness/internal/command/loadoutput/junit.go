@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
 )
 
@@ -38,9 +39,9 @@ type junitMessage struct {
 func (s *junitSuite) add(class string, o slo.Judgement) {
 	c := junitCase{Class: class, Name: o.Name}
 	switch o.State {
-	case slo.Missed:
+	case verdict.Miss:
 		c.Failure, s.Failures = &junitMessage{o.Detail}, s.Failures+1
-	case slo.Undecided:
+	case verdict.Undecided:
 		c.Skipped, s.Skipped = &junitMessage{o.Detail}, s.Skipped+1
 	}
 	s.Cases = append(s.Cases, c)

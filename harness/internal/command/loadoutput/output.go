@@ -9,13 +9,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/drive/agent"
-	"github.com/phantomdb/phantomdb/harness/internal/drive/workload"
-
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/localhttp"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/serverusage"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/workload"
 	"github.com/phantomdb/phantomdb/harness/internal/present/livepage"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
 )

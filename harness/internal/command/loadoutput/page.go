@@ -18,6 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/schedule"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/serverusage"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/present/latencyseries"
 	"github.com/phantomdb/phantomdb/harness/internal/present/livepage"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
@@ -138,7 +139,7 @@ func (w *page) Observe(e loadresult.Event) {
 }
 
 // pageStates are the page's names of the states.
-var pageStates = map[slo.State]string{slo.Held: "kept", slo.Missed: "missed", slo.Undecided: "open"}
+var pageStates = map[verdict.Limit]string{verdict.Pass: "kept", verdict.Miss: "missed", verdict.Undecided: "open"}
 
 // Finish shows the verdict and the final tables, and saves the page.
 func (w *page) Finish(_ *cli.Console, r *loadresult.Result) error {

@@ -8,18 +8,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/present/finding"
-	"github.com/phantomdb/phantomdb/harness/internal/read/redact"
-
-	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
-	"github.com/phantomdb/phantomdb/harness/measure"
-
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/datacheck"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/present/finding"
 	"github.com/phantomdb/phantomdb/harness/internal/present/livepage"
+	"github.com/phantomdb/phantomdb/harness/internal/read/redact"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
+	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
 // tables returns the non-empty tables below the charts: results, kinds of transactions that the charts do not draw,

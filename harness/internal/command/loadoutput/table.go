@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/present/finding"
-
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
+	"github.com/phantomdb/phantomdb/harness/internal/present/finding"
 	"github.com/phantomdb/phantomdb/harness/internal/read/statementtimes"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
 	"github.com/phantomdb/phantomdb/harness/measure"

@@ -11,13 +11,13 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/serverusage"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
 // paints are the colours of the states.
-var paints = map[slo.State]cli.Paint{slo.Held: cli.Green, slo.Missed: cli.Red, slo.Undecided: cli.Yellow}
+var paints = map[verdict.Limit]cli.Paint{verdict.Pass: cli.Green, verdict.Miss: cli.Red, verdict.Undecided: cli.Yellow}
 
 // writeText prints the results for people: the verdict, the table, and then paragraphs with details.
 func writeText(r *loadresult.Result, c *cli.Console, showsStatements bool) {
@@ -37,7 +37,7 @@ func writeText(r *loadresult.Result, c *cli.Console, showsStatements bool) {
 		fmt.Fprintln(c.Out)
 		loadTable(r).Write(c, c.Out)
 	}
-	if v.State != slo.Held { // else the headline has it
+	if v.State != verdict.Pass { // else the headline has it
 		paragraphs(c, r.TerminalRate().String())
 	}
 	writeGaps(r, c)
@@ -54,7 +54,7 @@ func writeText(r *loadresult.Result, c *cli.Console, showsStatements bool) {
 }
 
 // causeOfMiss names the bottleneck of a run that has missed its load or a level, or returns "". No bottleneck explains a wrong result.
-func causeOfMiss(r *loadresult.Result, v loadresult.Verdict) string {
+func causeOfMiss(r *loadresult.Result, v loadresult.Summary) string {
 	if v.Status != cli.StatusMiss || len(r.CorrectnessErrors()) > 0 || len(r.Advice) == 0 {
 		return ""
 	}
@@ -167,7 +167,7 @@ func writeChecks(r *loadresult.Result, c *cli.Console) {
 	}
 	var held []string
 	for _, check := range r.Checks {
-		if check.Judgement().State == slo.Held {
+		if check.Judgement().State == verdict.Pass {
 			held = append(held, fmt.Sprintf("%s %s, compared %s", holds, check.Title(), textfmt.Plural(check.Evaluations, "time")))
 		}
 	}

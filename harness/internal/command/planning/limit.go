@@ -33,8 +33,8 @@ func (l limit) isReachedBy(v float64) bool {
 
 // A crossing says when a history and its forecast are beyond a limit.
 type crossing struct {
-	forecast *forecast.Forecast
-	verdict  verdict
+	forecast   *forecast.Forecast
+	conclusion conclusion
 	// earliest, expected and latest are the first steps at which the nearer bound, the forecast and the other bound reach the limit, or -1.
 	earliest, expected, latest int
 	// episodes is the number of times that the history went beyond the limit. last is its last value there, and worst the worst recent one.
@@ -70,27 +70,27 @@ func (l limit) judge(f *forecast.Forecast) crossing {
 		if c.isOngoing = isBeyond; isBeyond {
 			c.last = p
 		}
-		if isBeyond && !p.At.Before(lastWeek) && (c.verdict != exceeded || l.excess(p.Value) >= l.excess(c.worst.Value)) {
-			c.verdict, c.worst = exceeded, p
+		if isBeyond && !p.At.Before(lastWeek) && (c.conclusion != exceeded || l.excess(p.Value) >= l.excess(c.worst.Value)) {
+			c.conclusion, c.worst = exceeded, p
 		}
 	}
 	switch {
-	case c.verdict == exceeded:
+	case c.conclusion == exceeded:
 	case c.expected >= 0:
-		c.verdict = reached
+		c.conclusion = reached
 	case c.earliest >= 0 || c.episodes > 1:
-		c.verdict = possiblyReached
+		c.conclusion = possiblyReached
 	default:
-		c.verdict = notReached
+		c.conclusion = notReached
 		for i, v := range f.Values {
 			if f.Checked >= minChecked && float64(f.Held) < minHeldShare*float64(f.Checked) && l.isReachedBy(v+distrust*(near[i]-v)) {
-				c.verdict = notJudged
+				c.conclusion = notJudged
 			}
 		}
 		if step, ok := l.stepAtLatestPace(f); ok {
-			c.verdict, c.doubt = possiblyReached, "may be reached on "+c.date(step)+" if the pace of the last values goes on, which the forecast does not follow yet"
+			c.conclusion, c.doubt = possiblyReached, "may be reached on "+c.date(step)+" if the pace of the last values goes on, which the forecast does not follow yet"
 		} else if l.isGuess {
-			c.verdict, c.doubt = notJudged, "is not judged: add --floor if the values must stay above it, and --floor=false if below"
+			c.conclusion, c.doubt = notJudged, "is not judged: add --floor if the values must stay above it, and --floor=false if below"
 		}
 	}
 	return c
@@ -146,7 +146,7 @@ type wording struct {
 func (c crossing) clause(w wording) clause {
 	text := w.subject + " " + c.outlook(w.verb)
 	switch last := fmt.Sprintf("%s on %s", w.number(c.last.Value), c.format(c.last.At)); {
-	case c.verdict == exceeded:
+	case c.conclusion == exceeded:
 		text = fmt.Sprintf("%s %s already, with %s on %s", w.subject, w.already, w.number(c.worst.Value), c.format(c.worst.At))
 		if !c.isOngoing && c.expected >= 0 {
 			text += ", and most likely again on " + c.date(c.expected)
@@ -158,7 +158,7 @@ func (c crossing) clause(w wording) clause {
 	case c.episodes == 1:
 		text += "; the history went beyond it in one period, last with " + last
 	}
-	return clause{c.verdict, text}
+	return clause{c.conclusion, text}
 }
 
 // outlook says when the forecast reaches the limit.
@@ -166,7 +166,7 @@ func (c crossing) outlook(verb string) string {
 	switch f, end := c.forecast, c.date(len(c.forecast.Values)-1); {
 	case c.doubt != "":
 		return c.doubt
-	case c.verdict == notJudged:
+	case c.conclusion == notJudged:
 		return fmt.Sprintf("is not judged: the forecast stays near it, and its intervals held for only %d of %d past values", f.Held, f.Checked)
 	case c.earliest < 0:
 		return fmt.Sprintf("is not %s by %s, where the forecast ends", verb, end)

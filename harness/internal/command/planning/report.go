@@ -71,7 +71,7 @@ func (s *planSpec) report(ctx context.Context, c *cli.Console, capacities []capa
 			cli.Complain(c, "plan", fmt.Errorf("--verify: %w", err))
 			r.Verification = nil
 		}
-		clauses = append(slices.DeleteFunc(clauses, func(c clause) bool { return c.verdict == unasked }), r.Verification.clause())
+		clauses = append(slices.DeleteFunc(clauses, func(c clause) bool { return c.conclusion == unasked }), r.Verification.clause())
 	}
 	if s.isIncomplete {
 		clauses = append(slices.Clip(clauses), clause{notJudged, "not judged: the results are incomplete"})
@@ -154,7 +154,7 @@ func (s *planSpec) capacityWords(p *capacityPlan, full crossing) wording {
 
 // nodeClauses says whether the nodes hold --target, and how long they hold the forecast.
 func (s *planSpec) nodeClauses(p *capacityPlan, f *forecast.Forecast) (list []clause) {
-	add := func(v verdict, format string, args ...any) {
+	add := func(v conclusion, format string, args ...any) {
 		text := fmt.Sprintf("%d nodes %s, with one down", p.Nodes, fmt.Sprintf(format, args...))
 		if s.curve.isModel {
 			text += " (by a model)"
@@ -175,16 +175,16 @@ func (s *planSpec) nodeClauses(p *capacityPlan, f *forecast.Forecast) (list []cl
 		return list
 	}
 	switch full := (limit{value: p.NodesHold}).judge(f); {
-	case full.verdict == exceeded || full.expected == 0:
-		add(full.verdict, "do not hold even now")
+	case full.conclusion == exceeded || full.expected == 0:
+		add(full.conclusion, "do not hold even now")
 	case full.earliest == 0:
-		add(full.verdict, "may not hold even now")
+		add(full.conclusion, "may not hold even now")
 	case full.earliest > 0:
-		add(full.verdict, "hold until %s", full.date(full.earliest-1))
-	case full.verdict == notReached:
-		add(full.verdict, "hold at least until %s", full.date(len(f.Values)-1))
+		add(full.conclusion, "hold until %s", full.date(full.earliest-1))
+	case full.conclusion == notReached:
+		add(full.conclusion, "hold at least until %s", full.date(len(f.Values)-1))
 	default:
-		add(full.verdict, "may not hold until %s", full.date(len(f.Values)-1))
+		add(full.conclusion, "may not hold until %s", full.date(len(f.Values)-1))
 	}
 	return list
 }

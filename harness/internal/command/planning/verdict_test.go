@@ -185,10 +185,10 @@ func TestErraticHistoryIsNotJudged(t *testing.T) {
 		History: &forecast.Grid{Start: firstDay, Step: forecast.Day, Values: []float64{100}},
 		Values:  []float64{100}, Low: []float64{90}, High: []float64{110}, Checked: 20, Held: 12,
 	}
-	require.Equal(t, notJudged, limit{value: 120}.judge(f).verdict)
-	require.Equal(t, notReached, limit{value: 200}.judge(f).verdict)
+	require.Equal(t, notJudged, limit{value: 120}.judge(f).conclusion)
+	require.Equal(t, notReached, limit{value: 200}.judge(f).conclusion)
 	f.Held = 19
-	require.Equal(t, notReached, limit{value: 120}.judge(f).verdict)
+	require.Equal(t, notReached, limit{value: 120}.judge(f).conclusion)
 }
 
 // The worst answer comes first and gives the status, whichever question it is to.

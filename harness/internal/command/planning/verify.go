@@ -14,6 +14,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -92,10 +93,10 @@ func (v *verification) judge(output []byte, status int, p99 time.Duration) error
 	switch {
 	case m.Done == 0:
 		return fmt.Errorf("no transaction succeeded: %v; load by itself shows the messages", m.Errors)
-	case m.Overloaded || state == slo.Missed:
+	case m.Overloaded || state == verdict.Miss:
 	case m.Invalid != "":
 		return fmt.Errorf("the load has no result: %s", m.Invalid)
-	case state == slo.Undecided:
+	case state == verdict.Undecided:
 		return fmt.Errorf("%d transactions are too few for a p99: expected a longer --for", m.Done)
 	case status != cli.StatusOK:
 		return fmt.Errorf("the load has failed: %s", strings.Join(run.Problems, "; "))

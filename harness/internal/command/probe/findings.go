@@ -18,7 +18,7 @@ import (
 type Findings struct {
 	Status int           `json:"status"`
 	Missed []string      `json:"missed"` // service levels, in sentences
-	Kinds  []kindFinding `json:"operations"`
+	Kinds  []kindSummary `json:"operations"`
 	Nodes  []nodeTally   `json:"nodes"`
 	Errors []classTally  `json:"errors"`
 	Down   time.Duration `json:"down-ns"`
@@ -27,7 +27,7 @@ type Findings struct {
 	Lag    time.Duration `json:"max-lag-ns"`
 }
 
-type kindFinding struct {
+type kindSummary struct {
 	Kind  string        `json:"kind"`
 	Count int64         `json:"count"`
 	P50   time.Duration `json:"p50-ns"`
@@ -63,7 +63,7 @@ func (p *Prober) Findings() *Findings {
 	for kind := range probeKinds {
 		h := &t.latency[kind]
 		q := h.Quantiles([]float64{0.5, 0.99})
-		f.Kinds = append(f.Kinds, kindFinding{kind.String(), h.Count(), q[0], q[1], h.Max()})
+		f.Kinds = append(f.Kinds, kindSummary{kind.String(), h.Count(), q[0], q[1], h.Max()})
 		// Only the timeout limits connects: the first one may include the creation of the table.
 		if text := p99.Violation(h, t.failed[kind]); text != "" && kind != KindConnect && h.Count() > 0 {
 			miss("%ss: %s", kind, text)

@@ -10,7 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/explain/advice"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
@@ -138,7 +138,7 @@ func (b *builder) addAdvice(rows []row, chosen map[string]bool) error {
 // missedUnits returns the units in which a case misses an expectation.
 func (b *builder) missedUnits(id string) (units []string) {
 	for _, e := range b.model.Baselines {
-		if e.Case == id && e.Verdict == baseline.Miss {
+		if e.Case == id && e.Verdict == verdict.Miss {
 			units = append(units, e.Unit)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 	"github.com/phantomdb/phantomdb/harness/measure"
@@ -168,13 +169,13 @@ func (b *builder) judge() {
 
 // The order of expectations: missed, inconclusive, then met ones; service levels before counters.
 var (
-	verdictOrder = []baseline.Verdict{baseline.Miss, baseline.Known, baseline.Noise, baseline.Busy, baseline.Pass, baseline.Missing, baseline.NotApplicable}
+	verdictOrder = []verdict.Limit{verdict.Miss, verdict.KnownMiss, verdict.WithinNoise, verdict.BusyMachine, verdict.Pass, verdict.Missing, verdict.NotApplicable}
 	kindOrder    = []baseline.Kind{baseline.Level, baseline.Scaling, baseline.Band}
 )
 
 // summarizeFindings summarizes findings in a sentence.
-func summarizeFindings(findings []baseline.Finding) Verdict {
-	count := map[baseline.Verdict]int{}
+func summarizeFindings(findings []baseline.Outcome) Verdict {
+	count := map[verdict.Limit]int{}
 	for _, f := range findings {
 		count[f.Verdict]++
 	}
@@ -184,15 +185,15 @@ func summarizeFindings(findings []baseline.Finding) Verdict {
 			v.Counts = append(v.Counts, Tally{one, count[one]})
 		}
 	}
-	judged := len(findings) - count[baseline.NotApplicable]
-	open := count[baseline.Missing] + count[baseline.Noise] + count[baseline.Known] + count[baseline.Busy]
+	judged := len(findings) - count[verdict.NotApplicable]
+	open := count[verdict.Missing] + count[verdict.WithinNoise] + count[verdict.KnownMiss] + count[verdict.BusyMachine]
 	switch {
 	case len(findings) == 0:
 		v.State, v.Sentence = StateNone, "No verdict: no baselines were given."
 	case judged == 0:
 		v.State, v.Sentence = StateNone, "No verdict: none of the expectations applies to these results."
-	case count[baseline.Miss] > 0:
-		v.State, v.Sentence = StateMissed, fmt.Sprintf("%d of %s %s missed.", count[baseline.Miss], textfmt.Plural(judged, "expectation"), isOrAre(count[baseline.Miss]))
+	case count[verdict.Miss] > 0:
+		v.State, v.Sentence = StateMissed, fmt.Sprintf("%d of %s %s missed.", count[verdict.Miss], textfmt.Plural(judged, "expectation"), isOrAre(count[verdict.Miss]))
 	case open > 0:
 		v.State, v.Sentence = StateOpen, fmt.Sprintf("Nothing is missed, but %d of %s %s open.", open, textfmt.Plural(judged, "expectation"), isOrAre(open))
 	default:
@@ -211,14 +212,14 @@ func isOrAre(n int) string {
 }
 
 // countsInWords lists the number of findings by verdict, the worst first.
-func countsInWords(count map[baseline.Verdict]int) string {
+func countsInWords(count map[verdict.Limit]int) string {
 	var parts []string
 	for _, one := range []struct {
-		v    baseline.Verdict
+		v    verdict.Limit
 		text string
 	}{
-		{baseline.Miss, "missed"}, {baseline.Known, "known to be missed"}, {baseline.Noise, "within noise, which needs more samples"},
-		{baseline.Busy, "disturbed by other programs"}, {baseline.Missing, "not measured, which does not count as met"}, {baseline.Pass, "kept"}, {baseline.NotApplicable, "not applicable to this mode"},
+		{verdict.Miss, "missed"}, {verdict.KnownMiss, "known to be missed"}, {verdict.WithinNoise, "within noise, which needs more samples"},
+		{verdict.BusyMachine, "disturbed by other programs"}, {verdict.Missing, "not measured, which does not count as met"}, {verdict.Pass, "kept"}, {verdict.NotApplicable, "not applicable to this mode"},
 	} {
 		if n := count[one.v]; n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, one.text))

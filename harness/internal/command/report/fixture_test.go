@@ -82,7 +82,7 @@ func artifacts(t testing.TB) string {
 	good := artifact.Sample{
 		Package: "github.com/phantomdb/phantomdb/consensus", Name: "BenchmarkPropose/disk=sync/clients=1", Procs: 2, Process: "p",
 		Iterations: 5000, Values: map[string]float64{"ops/s": 2487, "avg-ns": 402000}, Seed: 7, Commit: "0123456789abcdef", Start: began,
-		Findings: []artifact.Finding{{Reason: "leak", Text: "3 goroutines more than before"}},
+		Findings: []artifact.Observation{{Reason: "leak", Text: "3 goroutines more than before"}},
 	}
 	dir := folder("good")
 	writeRun(t, dir, 5000, 20)

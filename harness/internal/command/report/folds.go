@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // folds divide the content of a page into what it shows at first, and what needs a click.
@@ -44,7 +44,7 @@ func foldsOf(m *Model) (f folds) {
 			f.Listed = append(f.Listed, e)
 		case e.isUnmeasured():
 			f.Unmeasured = append(f.Unmeasured, e)
-		case e.Verdict == baseline.Pass:
+		case e.Verdict == verdict.Pass:
 			f.Passed = append(f.Passed, e)
 		default:
 			f.Listed = append(f.Listed, e)

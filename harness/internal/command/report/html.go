@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/explain/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/present/webpage"
 )
 
@@ -154,7 +155,7 @@ func marginBar(e Expectation) *bar {
 	if e.Margin == nil {
 		return nil
 	}
-	if e.Kind == baseline.Band && *e.Margin == 0 && e.Verdict == baseline.Pass {
+	if e.Kind == baseline.Band && *e.Margin == 0 && e.Verdict == verdict.Pass {
 		return nil // an exact band has no margin
 	}
 	share := math.Max(-1, math.Min(1, *e.Margin))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // Schema is the version of the JSON form. It rises when the meaning of a field
@@ -61,8 +62,8 @@ type Verdict struct {
 
 // A Tally is the number of baselines with a verdict.
 type Tally struct {
-	Verdict baseline.Verdict `json:"verdict"`
-	Count   int              `json:"count"`
+	Verdict verdict.Limit `json:"verdict"`
+	Count   int           `json:"count"`
 }
 
 // A Notice is a problem with the measurements.

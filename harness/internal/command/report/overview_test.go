@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/explain/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 )
 
@@ -138,12 +139,12 @@ func TestAccountsStayTextAndAreBounded(t *testing.T) {
 func TestFoldsOfBaselines(t *testing.T) {
 	for _, c := range []struct{ passes, misses, missing, listed int }{{5, 1, 2, 8}, {20, 2, 4, 2}, {20, 0, 4, 20}} {
 		m := &Model{}
-		for verdict, n := range map[baseline.Verdict]int{baseline.Pass: c.passes, baseline.Miss: c.misses, baseline.Missing: c.missing} {
+		for verdict, n := range map[verdict.Limit]int{verdict.Pass: c.passes, verdict.Miss: c.misses, verdict.Missing: c.missing} {
 			m.Baselines = append(m.Baselines, slices.Repeat([]Expectation{{Statement: baseline.Statement{Verdict: verdict}}}, n)...)
 		}
 		f := foldsOf(m)
 		require.Len(t, f.Listed, c.listed)
-		require.False(t, slices.ContainsFunc(slices.Concat(f.Passed, f.Unmeasured), func(e Expectation) bool { return e.Verdict == baseline.Miss }))
+		require.False(t, slices.ContainsFunc(slices.Concat(f.Passed, f.Unmeasured), func(e Expectation) bool { return e.Verdict == verdict.Miss }))
 		require.Equal(t, len(m.Baselines), strings.Count(written(t, m.WriteHTML), `<td class="v v-`))
 	}
 }

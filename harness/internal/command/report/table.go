@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -232,7 +233,7 @@ func verdictSign(v string) string {
 }
 
 func (e *Expectation) isUnmeasured() bool {
-	return e.Verdict == baseline.Missing || e.Verdict == baseline.NotApplicable
+	return e.Verdict == verdict.Missing || e.Verdict == verdict.NotApplicable
 }
 
 // title returns the name of the baseline, and says if a model has measured it.

@@ -65,8 +65,8 @@ func (p trendView) Project() string {
 }
 
 // Findings returns the open findings, or all others.
-func (p trendView) Findings(areOpen bool) []trendverdict.Finding {
-	return slices.DeleteFunc(trendverdict.Findings(p.Trend), func(f trendverdict.Finding) bool { return f.IsOpen() != areOpen })
+func (p trendView) Findings(areOpen bool) []trendverdict.Group {
+	return slices.DeleteFunc(trendverdict.Groups(p.Trend), func(f trendverdict.Group) bool { return f.IsOpen() != areOpen })
 }
 
 // Packages groups the shown series, which are sorted by package and benchmark.
@@ -113,13 +113,13 @@ var (
 
 // A findingView is the input of the template of a finding.
 type findingView struct {
-	trendverdict.Finding
+	trendverdict.Group
 
 	Page       trendView
 	IsUnfolded bool
 }
 
-func findingViewOf(p trendView, f trendverdict.Finding, position int) findingView {
+func findingViewOf(p trendView, f trendverdict.Group, position int) findingView {
 	return findingView{f, p, f.IsOpen() && position < maxOpenCharts}
 }
 
@@ -143,7 +143,7 @@ func (p *TrendPage) WriteMarkdown(w io.Writer) error {
 	if len(p.Problems) > 0 {
 		s.WriteByte('\n')
 	}
-	findings := trendverdict.Findings(p.Trend)
+	findings := trendverdict.Groups(p.Trend)
 	if len(findings) > 0 {
 		s.WriteString("| | change | before | after | metric | benchmark | commits | id |\n|---|--:|--:|--:|---|---|---|---|\n")
 	}
@@ -165,7 +165,7 @@ func (p *TrendPage) WriteMarkdown(w io.Writer) error {
 	return nil
 }
 
-func writeFindingRow(s *strings.Builder, f trendverdict.Finding) {
+func writeFindingRow(s *strings.Builder, f trendverdict.Group) {
 	c := f.Lead()
 	state, metric, name := string(c.State), trendverdict.Metric(c.Unit), benchmarkTitle(c)
 	if c.Reason != "" {
@@ -183,7 +183,7 @@ func writeFindingRow(s *strings.Builder, f trendverdict.Finding) {
 }
 
 // writeFindingDetails lists what a finding affects, and the command that finds its cause.
-func writeFindingDetails(s *strings.Builder, f trendverdict.Finding) {
+func writeFindingDetails(s *strings.Builder, f trendverdict.Group) {
 	const maxListed = 10
 	fmt.Fprintf(s, "\n### %s\n\n", textfmt.EscapeMarkdown(f.ID))
 	groups := f.ByBenchmark()

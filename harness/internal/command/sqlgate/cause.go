@@ -7,7 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/trace"
 	"github.com/phantomdb/phantomdb/harness/internal/explain/diagnosis"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // explain adds the difference of a statement's plans. To a regression it adds the problems and the tables that are new.
@@ -19,7 +19,7 @@ func (g *gate) explain(r *row, old, now *trace.Statement) {
 	if was != nil && !slices.ContainsFunc(old.Executions, func(e trace.Execution) bool { return slices.Equal(e.Outline(), is.Outline()) }) {
 		r.Plan = diff(was.Outline(), is.Outline())
 	}
-	if r.Verdict != regression.Regress && r.Verdict != regression.New && !r.IsSuspect {
+	if r.Verdict != verdict.Regress && r.Verdict != verdict.New && !r.IsSuspect {
 		return
 	}
 	known, explained := g.before.schema.Diagnose(old), map[string]bool{}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/migration"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/study/dbcopy"
 )
 
@@ -61,7 +61,7 @@ func (g *gate) judgeOtherWay(ctx context.Context) error {
 func (g *gate) weigh(m *migrationReport) (rank int, findings []*judgement) {
 	alone := &report{Migration: m}
 	alone.conclude(g.options)
-	findings = slices.DeleteFunc(slices.Clone(m.Locks), func(j *judgement) bool { return j.Verdict != regression.Regress && !j.IsSuspect })
+	findings = slices.DeleteFunc(slices.Clone(m.Locks), func(j *judgement) bool { return j.Verdict != verdict.Regress && !j.IsSuspect })
 	return slices.Index([]int{cli.StatusOK, cli.StatusMissing, cli.StatusMiss}, alone.Status), findings
 }
 

@@ -8,15 +8,15 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/schemadiff"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // Verdicts that only this gate has.
 const (
-	notCovered regression.Verdict = "not covered" // a statement that was only prepared, or whose runs are unlike the application's
-	exercised  regression.Verdict = "exercised"   // an object whose statements have their own verdicts
-	compatible regression.Verdict = "compatible"  // an object whose change needs no run
-	notJudged  regression.Verdict = "not judged"
+	notCovered verdict.Change = "not covered" // a statement that was only prepared, or whose runs are unlike the application's
+	exercised  verdict.Change = "exercised"   // an object whose statements have their own verdicts
+	compatible verdict.Change = "compatible"  // an object whose change needs no run
+	notJudged  verdict.Change = "not judged"
 )
 
 // judgeChanges gives each changed object a verdict.
@@ -42,7 +42,7 @@ func (g *gate) judgeChanges() (all []*judgement) {
 			j.leaveOpen(effect)
 		}
 		g.judgeDefinition(j, c)
-		if !g.isIncidental(c) || j.IsSuspect || j.Verdict == regression.Regress {
+		if !g.isIncidental(c) || j.IsSuspect || j.Verdict == verdict.Regress {
 			all = append(all, j)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/redact"
 	"github.com/phantomdb/phantomdb/harness/internal/read/statementtimes"
 )
@@ -13,9 +13,9 @@ import (
 // A judgement is the verdict on a statement, a changed object or a lock.
 type judgement struct {
 	// Place is what --accept names, and Text the statement.
-	Place   string             `json:"place"`
-	Text    string             `json:"text,omitempty"`
-	Verdict regression.Verdict `json:"verdict"`
+	Place   string         `json:"place"`
+	Text    string         `json:"text,omitempty"`
+	Verdict verdict.Change `json:"verdict"`
 	// IsByTime says that only a time makes it a regression. IsSuspect says that it may be one.
 	IsByTime  bool `json:"by_time,omitempty"`
 	IsSuspect bool `json:"suspect,omitempty"`
@@ -33,7 +33,7 @@ type judgement struct {
 }
 
 func judgementOf(k statementtimes.Key) judgement {
-	return judgement{Place: errorkinds.Printable(k.Place()), Text: redact.SQL(k.Text), File: k.Script, Line: k.Line, Verdict: regression.Equivalent}
+	return judgement{Place: errorkinds.Printable(k.Place()), Text: redact.SQL(k.Text), File: k.Script, Line: k.Line, Verdict: verdict.Equivalent}
 }
 
 func (j *judgement) add(format string, args ...any) {
@@ -42,7 +42,7 @@ func (j *judgement) add(format string, args ...any) {
 
 // isCertain reports whether it is a regression that counts, and that no time has decided.
 func (j *judgement) isCertain() bool {
-	return j.Verdict == regression.Regress && !j.IsByTime && !j.isMild
+	return j.Verdict == verdict.Regress && !j.IsByTime && !j.isMild
 }
 
 // dropPass removes the reasons for which an object has passed.
@@ -59,13 +59,13 @@ func (j *judgement) regress(format string, args ...any) {
 	if j.isCertain() {
 		at = len(j.Reasons)
 	}
-	j.Verdict, j.IsByTime, j.IsSuspect, j.IsByCounts, j.isMild = regression.Regress, false, false, false, false
+	j.Verdict, j.IsByTime, j.IsSuspect, j.IsByCounts, j.isMild = verdict.Regress, false, false, false, false
 	j.Reasons = slices.Insert(j.Reasons, at, errorkinds.Printable(fmt.Sprintf(format, args...)))
 }
 
 // warn makes it a warning, unless it is worse.
 func (j *judgement) warn(format string, args ...any) {
-	if j.Verdict == regression.Regress || j.Verdict == regression.Invalid || j.IsSuspect {
+	if j.Verdict == verdict.Regress || j.Verdict == verdict.Invalid || j.IsSuspect {
 		j.add(format, args...)
 		return
 	}

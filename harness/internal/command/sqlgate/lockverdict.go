@@ -20,7 +20,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/schemadiff"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/trace"
 	"github.com/phantomdb/phantomdb/harness/internal/explain/diagnosis"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/redact"
 	"github.com/phantomdb/phantomdb/harness/internal/study/dbcopy"
 )
@@ -114,7 +114,7 @@ type migrationReport struct {
 
 // restsOnTimes reports whether it has a regression, and only such that a time has decided.
 func (m *migrationReport) restsOnTimes() bool {
-	regressions := slices.DeleteFunc(slices.Clone(m.Locks), func(j *judgement) bool { return j.Verdict != regression.Regress || j.isMild })
+	regressions := slices.DeleteFunc(slices.Clone(m.Locks), func(j *judgement) bool { return j.Verdict != verdict.Regress || j.isMild })
 	return len(regressions) > 0 && !slices.ContainsFunc(regressions, func(j *judgement) bool { return !j.IsByTime })
 }
 
@@ -153,7 +153,7 @@ func (g *gate) judgeLocks(run *loadedRun, queues []queue) *migrationReport {
 	for _, b := range run.blocks {
 		j := of(b.step)
 		if b.longest > g.maxBlock && !j.isCertain() && !j.IsSuspect {
-			j.Verdict, j.IsByTime, j.isMild = regression.Regress, true, false
+			j.Verdict, j.IsByTime, j.isMild = verdict.Regress, true, false
 		}
 		meanwhile := ""
 		if b.isQueued {
@@ -173,7 +173,7 @@ func (g *gate) judgeLocks(run *loadedRun, queues []queue) *migrationReport {
 			j.regress("%s", reason)
 		} else { // it has given up in time, as it should
 			j.leaveOpen(reason)
-			j.Verdict = regression.Inconclusive
+			j.Verdict = verdict.Inconclusive
 		}
 	}
 	slices.SortStableFunc(m.Locks, func(a, b *judgement) int { return cmp.Or(cmp.Compare(a.File, b.File), a.Line-b.Line) })
@@ -181,7 +181,7 @@ func (g *gate) judgeLocks(run *loadedRun, queues []queue) *migrationReport {
 	before, _ := g.before.failureShare()
 	after, _ := g.after.failureShare()
 	if usual := max(before, after) * float64(run.load.Done+m.Failed); float64(m.Failed) >= 2*usual+minFailures && g.hasSameScripts() {
-		j := &judgement{Place: "migration", Text: "(its steps together)", Verdict: regression.Regress}
+		j := &judgement{Place: "migration", Text: "(its steps together)", Verdict: verdict.Regress}
 		j.add("%d requests fail while it runs, and not before or after it: %s", m.Failed, m.Errors)
 		m.Locks = append(m.Locks, j)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/schemadiff"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/trace"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // prepareStatements prepares on both sides all statements that are meant for the new schema.
@@ -128,7 +128,7 @@ func (g *gate) judgePrepared(rows []*row) []*row {
 		if r.isCertain() {
 			continue
 		}
-		if st.doubt != "" && (r.Verdict == regression.Equivalent || r.Verdict == regression.Improve) {
+		if st.doubt != "" && (r.Verdict == verdict.Equivalent || r.Verdict == verdict.Improve) {
 			r.Verdict, r.Doubt = notCovered, errorkinds.Printable(st.doubt)
 		}
 		if err := st.refusal(); err != nil {

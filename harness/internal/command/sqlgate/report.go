@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/statementtimes"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -57,8 +57,8 @@ func (r *report) conclude(o *options) {
 	explainsThroughput := slices.ContainsFunc(r.Rows, func(x *row) bool { return isRegression(x) && isAccepted(&x.judgement) })
 	for _, j := range all {
 		j.IsWarning = j.isMild || isAccepted(j) || (j.IsByTime && o.failOn == "counters") || (j.Place == throughput && explainsThroughput)
-		switch isOpen := j.IsSuspect || j.Verdict == regression.Invalid; {
-		case j.Verdict != regression.Regress && !isOpen:
+		switch isOpen := j.IsSuspect || j.Verdict == verdict.Invalid; {
+		case j.Verdict != verdict.Regress && !isOpen:
 			j.IsWarning = false
 		case j.IsWarning:
 			warned = append(warned, j.Place)
@@ -87,7 +87,7 @@ func (r *report) conclude(o *options) {
 	if len(regressed) > 0 && len(open) > 0 {
 		r.Sentence += "; no verdict for " + textfmt.ListFirst(open, named)
 	}
-	if r.Untimed != "" && !slices.ContainsFunc(all, func(j *judgement) bool { return j.IsByTime && j.Verdict == regression.Regress }) {
+	if r.Untimed != "" && !slices.ContainsFunc(all, func(j *judgement) bool { return j.IsByTime && j.Verdict == verdict.Regress }) {
 		r.Sentence += "; times were not judged, because " + r.Untimed
 	}
 }
@@ -108,7 +108,7 @@ func (j *judgement) verdict() string {
 	switch {
 	case j.IsWarning:
 		return string(j.Verdict) + " (warning)"
-	case j.IsByCounts && j.Verdict == regression.Equivalent:
+	case j.IsByCounts && j.Verdict == verdict.Equivalent:
 		return string(j.Verdict) + " by counts"
 	}
 	return string(j.Verdict)
@@ -196,11 +196,11 @@ func (m *migrationReport) sentence() string {
 
 func paintOf(j *judgement) cli.Paint {
 	switch {
-	case j.IsWarning || j.IsSuspect || j.Verdict == regression.Invalid:
+	case j.IsWarning || j.IsSuspect || j.Verdict == verdict.Invalid:
 		return cli.Yellow
-	case j.Verdict == regression.Regress:
+	case j.Verdict == verdict.Regress:
 		return cli.Red
-	case j.Verdict == regression.Improve:
+	case j.Verdict == verdict.Improve:
 		return cli.Green
 	}
 	return cli.Plain

@@ -13,7 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/trace"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/statementtimes"
 	"github.com/phantomdb/phantomdb/harness/internal/study/statmix"
 )
@@ -91,19 +91,19 @@ func (r *row) judgeCosts(threshold float64, leastTime time.Duration) {
 	matters := c != nil && time.Duration(c.Mean*float64(r.Before.Time)) >= leastTime
 	switch {
 	case len(worse) > 0 && (c == nil || c.High >= 0): // unless it is certainly faster, as a scan can be
-		r.Verdict = regression.Regress
+		r.Verdict = verdict.Regress
 		if c != nil && c.Low > 0 {
 			worse = append(worse, "time "+paired.FormatChange(c.Mean))
 		}
 		r.add("%s", strings.Join(worse, ", "))
 	case matters && c.Low > threshold:
-		r.Verdict, r.IsByTime = regression.Regress, true
+		r.Verdict, r.IsByTime = verdict.Regress, true
 		r.add("it is slower: %v", *c)
 	case matters && c.Mean > threshold && c.Low > -threshold:
-		r.Verdict, r.IsByTime, r.IsSuspect = regression.Inconclusive, true, true
+		r.Verdict, r.IsByTime, r.IsSuspect = verdict.Inconclusive, true, true
 		r.add("it may be slower: %v", *c)
 	case (c != nil && (1+c.High)*(1+threshold) < 1) || len(worseCounts(r.After, r.Before, countFactor)) > 0:
-		r.Verdict = regression.Improve
+		r.Verdict = verdict.Improve
 	case c == nil || c.High > threshold:
 		r.IsByCounts = true
 	}
@@ -117,9 +117,9 @@ func (g *gate) judgeRows() (rows []*row) {
 		if m[0] == nil || m[1] == nil || (g.hasSameScripts() && (len(m[1].Statements) < 2 || g.mix != nil)) || slices.ContainsFunc(own, explainsFailures) {
 			continue
 		}
-		r := &row{judgement: judgement{Place: m[1].Name, Text: "(the whole script)", Verdict: regression.Equivalent}, Before: g.before.costOfScript(m[0]), After: g.after.costOfScript(m[1])}
+		r := &row{judgement: judgement{Place: m[1].Name, Text: "(the whole script)", Verdict: verdict.Equivalent}, Before: g.before.costOfScript(m[0]), After: g.after.costOfScript(m[1])}
 		if r.judgeCosts(g.threshold, 0); len(m[0].Runs) > 0 && len(m[1].Runs) == 0 {
-			r.Verdict, r.Reasons = regression.Regress, nil
+			r.Verdict, r.Reasons = verdict.Regress, nil
 			r.add("it fails now: %s", m[1].Error)
 		}
 		rows = append(rows, r)
@@ -134,7 +134,7 @@ func (g *gate) judgeRows() (rows []*row) {
 		for _, r := range append(rows, all) {
 			r.IsSuspect = r.IsSuspect && !r.IsByTime
 			if r != all && r.IsByTime && len(r.Plan) == 0 { // between much slower statements it finds cold caches
-				r.Verdict, r.Reasons = regression.Inconclusive, nil
+				r.Verdict, r.Reasons = verdict.Inconclusive, nil
 			}
 		}
 	}
@@ -146,19 +146,19 @@ const throughput = "throughput"
 
 // judgeThroughput compares the runs with all clients. Unless a statement has regressed, it also compares their failures.
 func (g *gate) judgeThroughput(isExplained bool) *row {
-	r := &row{judgement: judgement{Place: throughput, Verdict: regression.Equivalent}, Before: costOfRuns(g.before.together), After: costOfRuns(g.after.together)}
+	r := &row{judgement: judgement{Place: throughput, Verdict: verdict.Equivalent}, Before: costOfRuns(g.before.together), After: costOfRuns(g.after.together)}
 	r.Text = fmt.Sprintf("(time per transaction with %s)", textfmt.Plural(g.Trials.Clients(), "client"))
 	before, _ := g.before.failureShare()
 	switch after, text := g.after.failureShare(); {
 	case !isExplained && after > min(1.5*before+failureSlack, 0.99):
-		r.Verdict = regression.Regress
+		r.Verdict = verdict.Regress
 		r.add("%.0f %% of the transactions fail now: %s", 100*after, text)
 	case len(r.Before.times) < minPairs:
-		r.Verdict, r.IsSuspect, r.IsByTime = regression.Inconclusive, true, true
+		r.Verdict, r.IsSuspect, r.IsByTime = verdict.Inconclusive, true, true
 		r.add("times need %d pairs: raise --budget", minPairs)
 	default:
 		if r.judgeCosts(g.threshold, 0); r.IsByCounts { // it has none
-			r.Verdict, r.IsByCounts = regression.Inconclusive, false
+			r.Verdict, r.IsByCounts = verdict.Inconclusive, false
 		}
 	}
 	return r
@@ -183,7 +183,7 @@ func (g *gate) judgeUntraced() (rows []*row) {
 	return rows
 }
 
-func isRegression(r *row) bool { return r.Verdict == regression.Regress && !r.isMild }
+func isRegression(r *row) bool { return r.Verdict == verdict.Regress && !r.isMild }
 
 func explainsFailures(r *row) bool { return isRegression(r) || r.Verdict == notJudged }
 
@@ -233,10 +233,10 @@ func (g *gate) judgeStatements(before, after *trace.Script) (rows []*row) {
 		}
 		switch rows = append(rows, r); {
 		case now == nil:
-			r.Verdict, r.Before = regression.Gone, g.before.costOf(old, len(old.Executions), 1)
+			r.Verdict, r.Before = verdict.Gone, g.before.costOf(old, len(old.Executions), 1)
 			continue
 		case old == nil:
-			r.Verdict, r.After, old = regression.New, g.after.costOf(now, len(now.Executions), 1), &trace.Statement{}
+			r.Verdict, r.After, old = verdict.New, g.after.costOf(now, len(now.Executions), 1), &trace.Statement{}
 		default:
 			// The same executions have the same values. In another version of a script a statement counts as often as it runs.
 			n, times := min(len(old.Executions), len(now.Executions)), 1.0
@@ -282,7 +282,7 @@ func (g *gate) judgeFailures(r *row, old, now *trace.Statement) {
 	share, shareBefore := float64(failed)/float64(max(runs, 1)), float64(failedBefore)/float64(max(runsBefore, 1))
 	switch {
 	case failed == runs && failedBefore == runsBefore && runsBefore > 0:
-		r.Verdict, r.Reasons = regression.Invalid, nil
+		r.Verdict, r.Reasons = verdict.Invalid, nil
 		r.add("it fails on both sides: %s", text)
 	case failed > 0 && g.source != nil && reachesOut.MatchString(text):
 		r.Reasons = nil

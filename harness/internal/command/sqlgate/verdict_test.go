@@ -9,7 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/trace"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
@@ -43,13 +43,13 @@ func TestTimesDecideOnlyBeyondNoise(t *testing.T) {
 func TestCountsDecideByThemselves(t *testing.T) {
 	for _, x := range []struct {
 		before, after trace.Work
-		want          regression.Verdict
+		want          verdict.Change
 	}{
-		{trace.Work{Read: 4}, trace.Work{Read: 5000}, regression.Regress},
-		{trace.Work{Read: 5000}, trace.Work{Read: 4}, regression.Improve},
+		{trace.Work{Read: 4}, trace.Work{Read: 5000}, verdict.Regress},
+		{trace.Work{Read: 5000}, trace.Work{Read: 4}, verdict.Improve},
 		{trace.Work{Read: 5000}, trace.Work{Read: 6000}, ""},
 		{trace.Work{Buffers: 4, Written: 1}, trace.Work{Buffers: 12, Read: 1, Written: 1}, ""}, // another index and a foreign key
-		{trace.Work{Written: 1}, trace.Work{Written: 2}, regression.Regress},
+		{trace.Work{Written: 1}, trace.Work{Written: 2}, verdict.Regress},
 	} {
 		r := &row{Before: cost{Work: x.before}, After: cost{Work: x.after}}
 		r.judgeCosts(0.3, 0)
@@ -58,7 +58,7 @@ func TestCountsDecideByThemselves(t *testing.T) {
 }
 
 func TestStatusFollowsTheRows(t *testing.T) {
-	slow, suspect := judgement{Place: "a:1", Verdict: regression.Regress, IsByTime: true}, judgement{Place: "a:2", Verdict: regression.Inconclusive, IsSuspect: true, IsByTime: true}
+	slow, suspect := judgement{Place: "a:1", Verdict: verdict.Regress, IsByTime: true}, judgement{Place: "a:2", Verdict: verdict.Inconclusive, IsSuspect: true, IsByTime: true}
 	for _, x := range []struct {
 		rows     []judgement
 		o        options
@@ -69,7 +69,7 @@ func TestStatusFollowsTheRows(t *testing.T) {
 		{[]judgement{slow, suspect}, options{}, 1, "regression in a:1; no verdict for a:2"},
 		{[]judgement{slow, suspect}, options{accepted: []string{"a:1"}}, 3, "no verdict for a:2"},
 		{[]judgement{slow}, options{failOn: "counters"}, 0, "only warnings, for a:1"},
-		{[]judgement{{Place: "a:3", Verdict: regression.Invalid}}, options{failOn: "counters"}, 3, "no verdict for a:3"},
+		{[]judgement{{Place: "a:3", Verdict: verdict.Invalid}}, options{failOn: "counters"}, 3, "no verdict for a:3"},
 	} {
 		r := &report{}
 		for _, j := range append(x.rows, judgement{Place: "throughput"}) {
@@ -89,7 +89,7 @@ func TestWALCountsByItsShareOfTheWorkload(t *testing.T) {
 		grown := &row{Before: cost{WALRecords: 1, calls: calls}, After: cost{WALRecords: 8}}
 		same := &row{Before: cost{WALRecords: 4, calls: 100}, After: cost{WALRecords: 5}}
 		judgeWAL([]*row{grown, same})
-		require.Equal(t, regression.Regress, grown.Verdict)
+		require.Equal(t, verdict.Regress, grown.Verdict)
 		require.Equal(t, isCertain, grown.isCertain())
 		require.Empty(t, same.Reasons)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/capacity"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // All outputs tell of the same run.
@@ -50,7 +51,7 @@ func TestOutputsAgree(t *testing.T) {
 	require.Equal(t, []int64{done, done}, []int64{m.Done, run.Statements[0].Count})
 	require.InEpsilon(t, 10, m.Latency["p95"], 0.01)
 	require.NotContains(t, m.Latency, "p99")
-	require.Equal(t, []slo.State{slo.Missed, slo.Held, slo.Undecided, slo.Held}, []slo.State{m.Levels[0].State, m.Levels[1].State, m.Levels[2].State, run.Checks[0].State})
+	require.Equal(t, []verdict.Limit{verdict.Miss, verdict.Pass, verdict.Undecided, verdict.Pass}, []verdict.Limit{m.Levels[0].State, m.Levels[1].State, m.Levels[2].State, run.Checks[0].State})
 
 	require.NoError(t, xml.Unmarshal(read("xml"), new(struct{})))
 	require.Regexp(t, `tests="5" failures="2" errors="0" skipped="1".*\s+<testcase .*\s+<failure message="p95 &lt; 5ms: measured 10 ms"`, string(read("xml")))
@@ -87,7 +88,7 @@ func TestStopOnMiss(t *testing.T) {
 	require.Equal(t, cli.StatusMiss, r.Verdict().Status)
 	require.InDelta(t, 32, r.Measurements[0].Result.Elapsed.Seconds(), 4)
 	require.Contains(t, out, "incomplete: stopped at a missed level: p99 < 20ms, in the last 10s")
-	require.Equal(t, slo.Missed, r.Verdict().State)
+	require.Equal(t, verdict.Miss, r.Verdict().State)
 
 	out, r = slowAt(func(n int64) bool { return n == 600 || n == 601 || n == 602 }).load(t, args...)
 	require.Zero(t, r.Verdict().Status, "three slow ones are 1.5 %% of 10 s, but too few: %s", out)

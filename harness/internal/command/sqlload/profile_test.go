@@ -3,12 +3,11 @@ package sqlload
 import (
 	"testing"
 
-	"github.com/phantomdb/phantomdb/harness/internal/present/finding"
-
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/replay"
+	"github.com/phantomdb/phantomdb/harness/internal/present/finding"
 )
 
 // The test of a finding replays the same statements at the same speed. tune has a speed of its own.

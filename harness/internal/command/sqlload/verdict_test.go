@@ -18,7 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/serverusage"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadrun"
@@ -188,9 +188,9 @@ func TestPhaseWithoutFiguresIsNoMiss(t *testing.T) {
 
 func TestLeakIsInTheVerdict(t *testing.T) {
 	_, r := taking(time.Millisecond).load(t, "--rate=10")
-	require.Equal(t, slo.Held, r.Verdict().State)
-	r.Growth = []serverusage.GrowthReport{{Server: "db1", Findings: []artifact.Finding{{Reason: "leak", Text: "goroutines grow"}}}}
-	require.Equal(t, slo.Undecided, r.Verdict().State)
+	require.Equal(t, verdict.Pass, r.Verdict().State)
+	r.Growth = []serverusage.GrowthReport{{Server: "db1", Findings: []artifact.Observation{{Reason: "leak", Text: "goroutines grow"}}}}
+	require.Equal(t, verdict.Undecided, r.Verdict().State)
 	require.Contains(t, r.Verdict().Headline, "leak: db1: goroutines")
 }
 

@@ -77,11 +77,11 @@ func (s *trendSpec) annotate(c *cli.Console, command string, names []string, a h
 	if err != nil {
 		return err
 	}
-	findings := trendverdict.Findings(t)
+	findings := trendverdict.Groups(t)
 	for _, name := range names {
 		n := len(a.Changes)
 		ids := []string{name}
-		if i := slices.IndexFunc(findings, func(f trendverdict.Finding) bool { return f.ID == name }); i >= 0 {
+		if i := slices.IndexFunc(findings, func(f trendverdict.Group) bool { return f.ID == name }); i >= 0 {
 			for _, one := range findings[i].Changes {
 				ids = append(ids, one.ID)
 			}

@@ -87,11 +87,11 @@ func trendShow(_ context.Context, c *cli.Console, self *cli.Command, args []stri
 	}
 	doc := struct {
 		Status int `json:"status"`
-		trendverdict.Verdict
+		trendverdict.Summary
 		Problems []string      `json:"problems,omitempty"`
 		Findings []findingJSON `json:"findings"`
 		*history.Trend
-	}{Status: status, Verdict: v, Findings: findingsJSON(t), Trend: &listed}
+	}{Status: status, Summary: v, Findings: findingsJSON(t), Trend: &listed}
 	for _, p := range problems {
 		doc.Problems = append(doc.Problems, p.String())
 	}
@@ -110,7 +110,7 @@ type findingJSON struct {
 
 func findingsJSON(t *history.Trend) []findingJSON {
 	list := []findingJSON{}
-	for _, f := range trendverdict.Findings(t) {
+	for _, f := range trendverdict.Groups(t) {
 		one := findingJSON{ID: f.ID, State: f.Lead().State, Good: f.Lead().Good, Bad: f.Lead().Bad, Command: f.Command()}
 		for _, c := range f.Changes {
 			one.Changes = append(one.Changes, c.ID)
@@ -161,7 +161,7 @@ func (s *trendSpec) analyse(c *cli.Console, name string) (*history.Trend, []resu
 }
 
 // trendStatus returns the exit status of trend show.
-func trendStatus(v trendverdict.Verdict) int {
+func trendStatus(v trendverdict.Summary) int {
 	switch v.Kind {
 	case trendverdict.Regressed:
 		return statusRegressed
@@ -177,9 +177,9 @@ var statePaint = map[history.State]cli.Paint{
 }
 
 // writeTrend prints the verdict, the findings, with all also their changes and every series, and a description of the history.
-func writeTrend(c *cli.Console, v trendverdict.Verdict, t *history.Trend, all bool) {
+func writeTrend(c *cli.Console, v trendverdict.Summary, t *history.Trend, all bool) {
 	fmt.Fprintf(c.Out, "%s\n\n", errorkinds.Printable(strings.TrimSpace(v.Sentence+" "+v.Cause)))
-	findings := trendverdict.Findings(t)
+	findings := trendverdict.Groups(t)
 	if len(findings) > 0 {
 		findingTable(findings, all).Write(c, c.Out)
 		fmt.Fprintln(c.Out)
@@ -213,7 +213,7 @@ func writeTrend(c *cli.Console, v trendverdict.Verdict, t *history.Trend, all bo
 }
 
 // findingTable has a row for each finding. With all, each change of a finding follows it.
-func findingTable(findings []trendverdict.Finding, all bool) *cli.Table {
+func findingTable(findings []trendverdict.Group, all bool) *cli.Table {
 	x := &cli.Table{Head: []string{"state", "change", "before", "after", "metric", "commits", "date", "id", "benchmark"}, Right: []bool{false, true, true, true, false, false, false, false, false}}
 	add := func(c *history.Change, indent, id, others string) {
 		paint := statePaint[c.State]
@@ -241,7 +241,7 @@ func findingTable(findings []trendverdict.Finding, all bool) *cli.Table {
 const maxListed = 5
 
 // detailLines returns the annotation of a finding, or else what an open one affects and the command that finds its cause.
-func detailLines(f trendverdict.Finding) (lines []string) {
+func detailLines(f trendverdict.Group) (lines []string) {
 	lead := f.Lead()
 	if lead.Reason != "" {
 		return []string{fmt.Sprintf("%s %s: %s", f.ID, lead.State, lead.Reason)}

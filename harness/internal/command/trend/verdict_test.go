@@ -61,7 +61,7 @@ func TestVerdictAgreesWithTheRows(t *testing.T) {
 		run("import", file)
 		out, status := run("show", "--json", "--all")
 		var doc struct {
-			trendverdict.Verdict
+			trendverdict.Summary
 			history.Trend
 		}
 		require.NoError(t, json.Unmarshal([]byte(out), &doc))

@@ -8,9 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/paired"
-
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/paired"
 	"github.com/phantomdb/phantomdb/harness/internal/command/sqlload"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/pgbench"
 	"github.com/phantomdb/phantomdb/harness/internal/read/statementtimes"

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/paired"
-
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/present/webpage"
 	"github.com/phantomdb/phantomdb/harness/internal/study/liveindex"

@@ -6,11 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/paired"
-
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
+	"github.com/phantomdb/phantomdb/harness/internal/base/paired"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }

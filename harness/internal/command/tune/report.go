@@ -14,11 +14,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/paired"
-	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
-
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
+	"github.com/phantomdb/phantomdb/harness/internal/base/paired"
+	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/read/redact"
@@ -46,20 +45,20 @@ type report struct {
 	Applied *liveindex.Report `json:"applied,omitempty"`
 }
 
-// A verdict is the outcome of a change.
-type verdict string
+// An outcome is what has become of a change.
+type outcome string
 
 const (
-	confirmed  verdict = "confirmed"
-	onlyCosts  verdict = "only costs" // an existing index, whose removal is a confirmed gain
-	rejected   verdict = "rejected"
-	unmeasured verdict = "unmeasured"
+	confirmed  outcome = "confirmed"
+	onlyCosts  outcome = "only costs" // an existing index, whose removal is a confirmed gain
+	rejected   outcome = "rejected"
+	unmeasured outcome = "unmeasured"
 )
 
 // A finding is a change with its verdict.
 type finding struct {
 	change
-	Verdict     verdict      `json:"verdict"`
+	Verdict     outcome      `json:"verdict"`
 	Reason      string       `json:"reason,omitempty"`
 	Cause       string       `json:"cause,omitempty"` // the problem that it was to fix
 	Bytes       float64      `json:"bytes,omitempty"` // of an index
@@ -138,8 +137,8 @@ func (r *report) note(format string, args ...any) {
 }
 
 // with returns the findings with one of some verdicts.
-func (r *report) with(verdicts ...verdict) []finding {
-	return slices.DeleteFunc(slices.Clone(r.Findings), func(f finding) bool { return !slices.Contains(verdicts, f.Verdict) })
+func (r *report) with(outcomes ...outcome) []finding {
+	return slices.DeleteFunc(slices.Clone(r.Findings), func(f finding) bool { return !slices.Contains(outcomes, f.Verdict) })
 }
 
 // sentence is the result in short.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/compare"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -108,7 +108,7 @@ func (v *validation) addChanges(r *record, set *results.Set) {
 		r.Against.Caution = "That run lacks the timed cases of this one: the parameters must be the same."
 	}
 	for _, x := range r.Rows {
-		if v.options.isDeployed() && x.Unit == "ops/s" && x.finding.Verdict != baseline.Miss && x.Value != nil {
+		if v.options.isDeployed() && x.Unit == "ops/s" && x.finding.Verdict != verdict.Miss && x.Value != nil {
 			x.judgeChange(incomparable == "")
 			x.setVerdict(r.Indicative)
 		}
@@ -130,13 +130,13 @@ func (c *change) hasLost() bool { return c != nil && c.Share != nil && *c.Share 
 // judgeChange makes the throughput of a deployment miss if it has regressed, and withdraws a pass if the two runs cannot tell.
 func (r *row) judgeChange(isComparable bool) {
 	switch c, f := r.Change, &r.finding; {
-	case isComparable && c.hasLost() && c.P != nil && *c.P < alpha && f.Verdict != baseline.Missing:
-		f.Verdict, f.Note = baseline.Miss, fmt.Sprintf("it has lost %s of its throughput since the earlier run, expected at most %s", percent(-*c.Share), percent(maxLoss))
-	case f.Verdict != baseline.Pass:
+	case isComparable && c.hasLost() && c.P != nil && *c.P < alpha && f.Verdict != verdict.Missing:
+		f.Verdict, f.Note = verdict.Miss, fmt.Sprintf("it has lost %s of its throughput since the earlier run, expected at most %s", percent(-*c.Share), percent(maxLoss))
+	case f.Verdict != verdict.Pass:
 	case c == nil || !isComparable:
-		f.Verdict, f.Note = baseline.Missing, "it cannot be compared with the earlier run: measure both alike"
+		f.Verdict, f.Note = verdict.Missing, "it cannot be compared with the earlier run: measure both alike"
 	case c.hasLost():
-		f.Verdict, f.Note = baseline.Noise, "it may have regressed since the earlier run: measure both with a longer --duration"
+		f.Verdict, f.Note = verdict.WithinNoise, "it may have regressed since the earlier run: measure both with a longer --duration"
 	}
 }
 

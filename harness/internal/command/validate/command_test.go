@@ -15,6 +15,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -83,23 +84,23 @@ func TestVerdictsAndStatuses(t *testing.T) {
 		values  func(string) string
 		args    []string
 		status  int
-		verdict baseline.Verdict // of the throughput of transactions
+		verdict verdict.Limit // of the throughput of transactions
 		says    string
 	}{
-		{"a miss", only("Transactions", slow), nil, 1, baseline.Miss, "MISS 1 of 11 baselines misses (transactions, throughput)"},
-		{"the worst miss", only("Transactions", "6e7 avg-ns 500 ops/s"), nil, 1, baseline.Miss, "tightest: transactions, throughput, misses"},
-		{"a miss without a cause", only("Transactions", "4e7 avg-ns 500 ops/s"), nil, 1, baseline.Miss, "Nothing says where the time went"},
-		{"a miss on a busy machine", only("Transactions", slow+" 0.9 other-cpu"), nil, 3, undecided, "transactions: other programs took 90 % of the CPU time"},
+		{"a miss", only("Transactions", slow), nil, 1, verdict.Miss, "MISS 1 of 11 baselines misses (transactions, throughput)"},
+		{"the worst miss", only("Transactions", "6e7 avg-ns 500 ops/s"), nil, 1, verdict.Miss, "tightest: transactions, throughput, misses"},
+		{"a miss without a cause", only("Transactions", "4e7 avg-ns 500 ops/s"), nil, 1, verdict.Miss, "Nothing says where the time went"},
+		{"a miss on a busy machine", only("Transactions", slow+" 0.9 other-cpu"), nil, 3, verdict.Undecided, "transactions: other programs took 90 % of the CPU time"},
 		{"a pass on a busy machine", only("Transactions", "2e7 avg-ns 1010 ops/s 0.9 other-cpu"), nil, 0, "", "PASS"},
 		{"a pass despite elections", only("Transactions", "2e7 avg-ns 1010 ops/s 2 elections"), nil, 0, "", "PASS"},
 		{"a noisy pass", inTurn(900, 1100, 1100, 1100, 900, 1100, 1100), nil, 0, "", "PASS"},
-		{"a noisy miss", inTurn(1100, 900, 900, 900, 1100, 900, 900, 1100), nil, 3, undecided, "would decide it"},
-		{"invalid", only("Transactions", "1 invalid"), nil, 3, undecided, "UNDECIDED 2 of 11 baselines are undecided"},
-		{"a failed baseline", only("Transactions", "fail"), nil, 1, undecided, "3 coins are <lost>"},
+		{"a noisy miss", inTurn(1100, 900, 900, 900, 1100, 900, 900, 1100), nil, 3, verdict.Undecided, "would decide it"},
+		{"invalid", only("Transactions", "1 invalid"), nil, 3, verdict.Undecided, "UNDECIDED 2 of 11 baselines are undecided"},
+		{"a failed baseline", only("Transactions", "fail"), nil, 1, verdict.Undecided, "3 coins are <lost>"},
 		{"another failure", only("Saga", "fail"), nil, 1, "", "1 benchmark failed, and 11 of 11 baselines pass"},
-		{"a quick miss", only("Transactions", slow), []string{"--mode", "quick"}, 1, baseline.Miss, "MISS"},
+		{"a quick miss", only("Transactions", slow), []string{"--mode", "quick"}, 1, verdict.Miss, "MISS"},
 		{"a quick pass", nil, []string{"--mode", "quick"}, 0, "", "scaling to 12 nodes"},
-		{"a miss under stress", only("Transactions", slow), []string{"--mode", "stress"}, 3, undecided, "the standard mode would decide it"},
+		{"a miss under stress", only("Transactions", slow), []string{"--mode", "stress"}, 3, verdict.Undecided, "the standard mode would decide it"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := (&fakeMachine{values: c.values}).validate(t.Context(), t, c.args...)
@@ -287,19 +288,19 @@ func TestOutKeepsFilesOfOthers(t *testing.T) {
 
 func TestVerdictNeverContradictsTheRows(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
-	verdicts := []baseline.Verdict{baseline.Pass, baseline.Pass, baseline.Pass, baseline.NotApplicable, baseline.Miss, undecided}
+	verdicts := []verdict.Limit{verdict.Pass, verdict.Pass, verdict.Pass, verdict.NotApplicable, verdict.Miss, verdict.Undecided}
 	for range 2000 {
 		r := &record{Failures: make([]failure, random.IntN(5)/4)}
-		count := map[baseline.Verdict]int{}
+		count := map[verdict.Limit]int{}
 		for range 1 + random.IntN(4) {
 			verdict, sharedLine := verdicts[random.IntN(len(verdicts))], fmt.Sprint(random.IntN(2))
-			r.Rows = append(r.Rows, &row{Subject: sharedLine, Statement: baseline.Statement{Verdict: verdict}, finding: baseline.Finding{Entry: &baseline.Entry{}}})
+			r.Rows = append(r.Rows, &row{Subject: sharedLine, Statement: baseline.Statement{Verdict: verdict}, finding: baseline.Outcome{Entry: &baseline.Entry{}}})
 			count[verdict]++
 		}
 		r.setVerdict()
-		allMet := count[baseline.Pass]+count[baseline.NotApplicable] == len(r.Rows)
-		require.Equal(t, allMet && count[baseline.Pass] > 0 && len(r.Failures) == 0, r.Status == cli.StatusOK, r.Verdict)
-		require.Equal(t, count[baseline.Miss] > 0 || (len(r.Failures) > 0 && count[baseline.NotApplicable] < len(r.Rows)), r.Status == cli.StatusMiss, r.Verdict)
-		require.Equal(t, count[baseline.Miss] > 0, strings.Contains(r.Verdict, "miss"), r.Verdict)
+		allMet := count[verdict.Pass]+count[verdict.NotApplicable] == len(r.Rows)
+		require.Equal(t, allMet && count[verdict.Pass] > 0 && len(r.Failures) == 0, r.Status == cli.StatusOK, r.Verdict)
+		require.Equal(t, count[verdict.Miss] > 0 || (len(r.Failures) > 0 && count[verdict.NotApplicable] < len(r.Rows)), r.Status == cli.StatusMiss, r.Verdict)
+		require.Equal(t, count[verdict.Miss] > 0, strings.Contains(r.Verdict, "miss"), r.Verdict)
 	}
 }

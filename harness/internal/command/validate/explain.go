@@ -9,7 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -59,11 +59,11 @@ func (v *validation) explain(r *record, set *results.Set) {
 	r.Recommendations = []recommendation{}
 	for _, x := range rows {
 		d, state := diagnoses[x], "misses its baseline"
-		if x.Unit == "ops/s" && x.Change.hasLost() && x.Verdict == baseline.Miss {
+		if x.Unit == "ops/s" && x.Change.hasLost() && x.Verdict == verdict.Miss {
 			state = "has regressed"
-		} else if x.Verdict == undecided {
+		} else if x.Verdict == verdict.Undecided {
 			state = "is undecided"
-		} else if x == tightest[0] && x.Verdict != baseline.Miss {
+		} else if x == tightest[0] && x.Verdict != verdict.Miss {
 			state = "has the least headroom"
 		}
 		if r.Bottleneck == nil {
@@ -83,7 +83,7 @@ func (v *validation) explain(r *record, set *results.Set) {
 // rank orders the misses before the other rows, and those of a fault first.
 func (r *row) rank(d diagnosis) int {
 	switch {
-	case r.Verdict != baseline.Miss:
+	case r.Verdict != verdict.Miss:
 		return 2
 	case !d.isFault:
 		return 1
@@ -97,13 +97,13 @@ func (v *validation) diagnose(x *row, set *results.Set) diagnosis {
 		return r.Package != x.Package || r.Samples[0].Base != x.benchmark.function() || r.Invalid() == len(r.Samples)
 	})
 	switch failed := v.onProcesses.Errors[x.Benchmark]; {
-	case failed != "" && x.Verdict == baseline.Miss:
+	case failed != "" && x.Verdict == verdict.Miss:
 		return diagnosis{cause: "Operations failed: " + failed + ".", isFault: true}
-	case x.finding.Verdict == baseline.Busy && v.accountOf(x).Account == nil:
+	case x.finding.Verdict == verdict.BusyMachine && v.accountOf(x).Account == nil:
 		return diagnosis{cause: "Other programs kept the CPUs busy.", recommendations: []recommendation{{
 			Action: "Stop other programs, or use another machine, and validate again.", Evidence: []string{strings.Split(x.Note, ": ")[0]},
 		}}}
-	case x.benchmark.isOnProcesses() && x.finding.Verdict == baseline.Missing:
+	case x.benchmark.isOnProcesses() && x.finding.Verdict == verdict.Missing:
 		return diagnosis{cause: "It is undecided: " + x.finding.Note + "."}
 	case x.benchmark.isOfStorage():
 		return diagnosis{cause: "Measured: " + v.onProcesses.Evidence[x.benchmark.name] + "."}

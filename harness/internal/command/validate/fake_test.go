@@ -19,6 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/explain/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -95,11 +96,11 @@ func (o outcome) file(t *testing.T, name string) string {
 func (o outcome) words() string { return strings.Join(strings.Fields(o.stdout), " ") }
 
 // verdicts returns the verdict of each baseline that has not passed.
-func (o outcome) verdicts(t *testing.T) map[string]baseline.Verdict {
+func (o outcome) verdicts(t *testing.T) map[string]verdict.Limit {
 	t.Helper()
-	all := map[string]baseline.Verdict{}
+	all := map[string]verdict.Limit{}
 	for _, x := range o.record(t).Rows {
-		if x.Verdict != baseline.Pass {
+		if x.Verdict != verdict.Pass {
 			all[x.Baseline] = x.Verdict
 		}
 	}

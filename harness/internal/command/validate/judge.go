@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -21,7 +22,7 @@ type row struct {
 	Change *change `json:"change,omitempty"`
 
 	benchmark benchmark // that measured it; zero if none can
-	finding   baseline.Finding
+	finding   baseline.Outcome
 }
 
 // title names the row in a sentence.
@@ -119,7 +120,7 @@ func (v *validation) judgeCriterion(c criterion, b benchmark, set *results.Set) 
 }
 
 // judgeEntry applies the limit of an entry to the cases that ran, whatever their parameters and mode. It returns the worst finding.
-func (v *validation) judgeEntry(name string, b benchmark, set *results.Set) baseline.Finding {
+func (v *validation) judgeEntry(name string, b benchmark, set *results.Set) baseline.Outcome {
 	var e baseline.Entry
 	if b.isOnProcesses() || !v.options.runsSuites() {
 		e = *v.processEntries[name]
@@ -132,7 +133,7 @@ func (v *validation) judgeEntry(name string, b benchmark, set *results.Set) base
 		e.Least = 1
 	}
 	if b == (benchmark{}) {
-		return baseline.Finding{Entry: &e, Row: e.Bench, Verdict: baseline.NotApplicable, Note: "a client cannot measure it"}
+		return baseline.Outcome{Entry: &e, Row: e.Bench, Verdict: verdict.NotApplicable, Note: "a client cannot measure it"}
 	}
 	var cases []*baseline.Entry
 	for _, name := range v.casesOf(b, set) {
@@ -167,22 +168,22 @@ func (v *validation) casesOf(b benchmark, set *results.Set) (names []string) {
 }
 
 // amend corrects a finding by what only the validation knows.
-func (v *validation) amend(f *baseline.Finding, b benchmark) {
+func (v *validation) amend(f *baseline.Outcome, b benchmark) {
 	switch {
 	case slices.ContainsFunc(v.failures, func(x failure) bool { return strings.HasPrefix(x.Benchmark, b.function()+"/") }):
 		// Samples before the failure are a biased selection.
-		if f.Verdict != baseline.Miss {
-			f.Verdict, f.Note = baseline.Missing, "its benchmark failed"
+		if f.Verdict != verdict.Miss {
+			f.Verdict, f.Note = verdict.Missing, "its benchmark failed"
 		}
-	case f.Verdict == baseline.NotApplicable: // there are no results at all
-		f.Verdict, f.Note = baseline.Missing, "no results"
+	case f.Verdict == verdict.NotApplicable: // there are no results at all
+		f.Verdict, f.Note = verdict.Missing, "no results"
 	}
 }
 
 // severity orders the verdicts of findings, the worst first.
-var severity = []baseline.Verdict{baseline.Miss, baseline.Missing, baseline.Busy, baseline.Noise, baseline.Pass, baseline.NotApplicable}
+var severity = []verdict.Limit{verdict.Miss, verdict.Missing, verdict.BusyMachine, verdict.WithinNoise, verdict.Pass, verdict.NotApplicable}
 
 // compareSeverity orders findings by their verdict and then by their margin, the worst first.
-func compareSeverity(a, b baseline.Finding) int {
+func compareSeverity(a, b baseline.Outcome) int {
 	return cmp.Or(slices.Index(severity, a.Verdict)-slices.Index(severity, b.Verdict), cmp.Compare(a.Margin, b.Margin))
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
@@ -287,7 +288,7 @@ func (v *validation) recordFailure(name string, err error) {
 }
 
 // amendOnProcesses withdraws a verdict that the circumstances of its measurement do not support.
-func (v *validation) amendOnProcesses(f *baseline.Finding, b benchmark, set *results.Set) {
+func (v *validation) amendOnProcesses(f *baseline.Outcome, b benchmark, set *results.Set) {
 	r, clients := &v.onProcesses, 0.0
 	for _, x := range set.Rows() {
 		if x.Package == ProcessPackage && x.Samples[0].Base == b.name && x.Median(ClientsUnit) > clients {
@@ -300,27 +301,27 @@ func (v *validation) amendOnProcesses(f *baseline.Finding, b benchmark, set *res
 	case b == scaleOut:
 		v.amendScaleOut(f, set)
 	case isCutShort && errors.Is(r.Failure, ErrNotMeasured):
-		f.Verdict, f.Note = baseline.Missing, r.Failure.Error()
-	case isCutShort && f.Verdict != baseline.Miss: // the samples before the failure are a biased selection
-		f.Verdict, f.Note = baseline.Missing, "its benchmark failed"
-	case b == soak && f.Verdict == baseline.Missing && r.Growth != nil:
-		f.Verdict, f.Note = baseline.NotApplicable, "the nodes do not report it"
-	case f.Verdict == baseline.Miss && slices.Contains([]string{CostGrowthUnit, WaitGrowthUnit}, f.Entry.Unit) && wasBusy(set):
-		f.Verdict, f.Note = baseline.Busy, "other programs took CPU time in most samples: measure on an idle machine"
-	case b == overload && f.Verdict == baseline.Miss && wasDisturbed(set, f.Row): // its peak is measured at another time than its spike
-		f.Verdict, f.Note = baseline.Busy, "other programs took CPU time during the spike: measure on an idle machine"
-	case b == soak && f.Verdict == baseline.Miss && v.mayStillFill(f):
-		f.Verdict, f.Note = baseline.Noise, r.Growth[f.Entry.Unit]+"; old row versions and caches may still be filling: use a --duration of 15m or more"
-	case b == soak && f.Verdict == baseline.Miss:
+		f.Verdict, f.Note = verdict.Missing, r.Failure.Error()
+	case isCutShort && f.Verdict != verdict.Miss: // the samples before the failure are a biased selection
+		f.Verdict, f.Note = verdict.Missing, "its benchmark failed"
+	case b == soak && f.Verdict == verdict.Missing && r.Growth != nil:
+		f.Verdict, f.Note = verdict.NotApplicable, "the nodes do not report it"
+	case f.Verdict == verdict.Miss && slices.Contains([]string{CostGrowthUnit, WaitGrowthUnit}, f.Entry.Unit) && wasBusy(set):
+		f.Verdict, f.Note = verdict.BusyMachine, "other programs took CPU time in most samples: measure on an idle machine"
+	case b == overload && f.Verdict == verdict.Miss && wasDisturbed(set, f.Row): // its peak is measured at another time than its spike
+		f.Verdict, f.Note = verdict.BusyMachine, "other programs took CPU time during the spike: measure on an idle machine"
+	case b == soak && f.Verdict == verdict.Miss && v.mayStillFill(f):
+		f.Verdict, f.Note = verdict.WithinNoise, r.Growth[f.Entry.Unit]+"; old row versions and caches may still be filling: use a --duration of 15m or more"
+	case b == soak && f.Verdict == verdict.Miss:
 		f.Note = r.Growth[f.Entry.Unit]
-	case f.Verdict == baseline.Pass && r.NotDurable != nil:
-		f.Verdict, f.Note = baseline.Missing, v.notDurableNote()
-	case f.Verdict != baseline.Pass && clients >= saturatedClients:
+	case f.Verdict == verdict.Pass && r.NotDurable != nil:
+		f.Verdict, f.Note = verdict.Missing, v.notDurableNote()
+	case f.Verdict != verdict.Pass && clients >= saturatedClients:
 		remedy := "add --generators"
 		if v.options.isDeployed() {
 			remedy = "run validate on a larger machine"
 		}
-		f.Verdict, f.Note = baseline.Missing, fmt.Sprintf("the clients kept %s of their CPUs busy: %s", percent(min(clients, 1)), remedy)
+		f.Verdict, f.Note = verdict.Missing, fmt.Sprintf("the clients kept %s of their CPUs busy: %s", percent(min(clients, 1)), remedy)
 	}
 }
 
@@ -337,7 +338,7 @@ func wasDisturbed(set *results.Set, name string) bool {
 const minSoak = 15 * time.Minute
 
 // mayStillFill reports whether the old row versions can explain a growth: the run was short, and the growth is less than twice its limit.
-func (v *validation) mayStillFill(f *baseline.Finding) bool {
+func (v *validation) mayStillFill(f *baseline.Outcome) bool {
 	return v.options.plan().soak < minSoak && f.Margin > -1 && slices.Contains([]string{HeapGrowthUnit, CostGrowthUnit, WaitGrowthUnit}, f.Entry.Unit)
 }
 

@@ -19,7 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/pgmock"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // A fakeCluster has the figures of processes. They meet all baselines until a test changes them.
@@ -116,7 +116,7 @@ func TestStressModeJudgesOverload(t *testing.T) {
 		f.ending.Evidence = map[string]string{GoodputUnit: "measured:overload-goodput", ExcessRecoveryUnit: "measured:overload-recovery"}
 		o, rows := f.validate(t, "--hosts", "a,b,c,d", "--mode", "stress")
 		for _, c := range modeCriteria[harness.ModeStress] {
-			require.Equal(t, map[bool]baseline.Verdict{false: baseline.Pass, true: baseline.Miss}[c.entry == missed], rows[c.entry].Verdict, o.stdout)
+			require.Equal(t, map[bool]verdict.Limit{false: verdict.Pass, true: verdict.Miss}[c.entry == missed], rows[c.entry].Verdict, o.stdout)
 		}
 		require.Equal(t, missed != "", o.status == cli.StatusMiss, o.stdout)
 		if missed != "" {
@@ -130,8 +130,8 @@ func TestOverloadOnABusyMachineIsUndecided(t *testing.T) {
 	f.overload = "0.7 peak-share 15e9 excess-recover-ns 0.7 other-cpu"
 	o, rows := f.validate(t, "--mode", "stress", "--only", "overload")
 	require.Equal(t, cli.StatusMissing, o.status, o.stdout)
-	require.Equal(t, undecided, rows["overload-goodput"].Verdict)
-	require.Equal(t, undecided, rows["overload-recovery"].Verdict)
+	require.Equal(t, verdict.Undecided, rows["overload-goodput"].Verdict)
+	require.Equal(t, verdict.Undecided, rows["overload-recovery"].Verdict)
 	require.NotContains(t, o.stdout, "set for the default parameters")
 }
 
@@ -153,7 +153,7 @@ func TestFailureOnProcesses(t *testing.T) {
 	o, rows := f.validate(t, "--hosts", "local")
 	require.Equal(t, cli.StatusMiss, o.status)
 	require.Contains(t, o.stdout, "it had grown by 7")
-	require.Equal(t, undecided, rows["transactions-latency"].Verdict)
+	require.Equal(t, verdict.Undecided, rows["transactions-latency"].Verdict)
 }
 
 func TestWhatIsNotTheDatabasesFaultGetsNoVerdict(t *testing.T) {
@@ -163,14 +163,14 @@ func TestWhatIsNotTheDatabasesFaultGetsNoVerdict(t *testing.T) {
 	}
 	for _, x := range []struct {
 		plant        func(*fakeCluster)
-		transactions baseline.Verdict
+		transactions verdict.Limit
 		says         string
 	}{
-		{func(f *fakeCluster) { f.ending.Failure, f.rates[ProcessTransactions] = lost, 300 }, undecided, "generator 2 is lost"},
-		{func(f *fakeCluster) { f.ending.ScaleOutFailure = lost }, baseline.Pass, "nodes: not measured"},
-		{func(f *fakeCluster) { f.ending.NotDurable = errors.New("a is tmpfs") }, undecided, "tmpfs"},
-		{func(f *fakeCluster) { slow(f, ClientsUnit) }, undecided, "--generators"},
-		{func(f *fakeCluster) { slow(f, machineload.Unit) }, undecided, "other programs took 90 %"},
+		{func(f *fakeCluster) { f.ending.Failure, f.rates[ProcessTransactions] = lost, 300 }, verdict.Undecided, "generator 2 is lost"},
+		{func(f *fakeCluster) { f.ending.ScaleOutFailure = lost }, verdict.Pass, "nodes: not measured"},
+		{func(f *fakeCluster) { f.ending.NotDurable = errors.New("a is tmpfs") }, verdict.Undecided, "tmpfs"},
+		{func(f *fakeCluster) { slow(f, ClientsUnit) }, verdict.Undecided, "--generators"},
+		{func(f *fakeCluster) { slow(f, machineload.Unit) }, verdict.Undecided, "other programs took 90 %"},
 	} {
 		f := newFakeCluster()
 		x.plant(f)
@@ -191,16 +191,16 @@ func TestProcessesThatDoNotStartLeaveTheOtherRows(t *testing.T) {
 }
 
 func TestEndToEndRows(t *testing.T) {
-	for rate, want := range map[float64]baseline.Verdict{1500: baseline.Pass, 990: baseline.Miss} {
+	for rate, want := range map[float64]verdict.Limit{1500: verdict.Pass, 990: verdict.Miss} {
 		f := newFakeCluster()
 		f.rates[ProcessTransactions] = rate
 		o, rows := f.validate(t)
 		require.Len(t, rows, 20)
 		require.Equal(t, want, rows["end-to-end-transactions-throughput"].Verdict)
-		require.Equal(t, baseline.Pass, rows["transactions-throughput"].Verdict)
+		require.Equal(t, verdict.Pass, rows["transactions-throughput"].Verdict)
 		require.True(t, f.plan.OnlySQL)
 		require.Contains(t, o.record(t).Coverage, "three local processes")
-		require.Equal(t, want == baseline.Miss, strings.Contains(o.stdout, "1 of 11 baselines misses (transactions, throughput)"), o.stdout)
+		require.Equal(t, want == verdict.Miss, strings.Contains(o.stdout, "1 of 11 baselines misses (transactions, throughput)"), o.stdout)
 	}
 }
 
@@ -234,7 +234,7 @@ func TestLongRunningModeJudgesGrowth(t *testing.T) {
 	f := newFakeCluster()
 	f.soak, f.resources = strings.Replace(steadySoak, "0 wait", "2 wait", 1), f.resources+" 0.9 other-cpu"
 	_, rows := f.validate(t, "--mode", "long-running")
-	require.Equal(t, undecided, rows["drift-latency"].Verdict)
+	require.Equal(t, verdict.Undecided, rows["drift-latency"].Verdict)
 }
 
 func TestVerticalScalingIsShown(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/gorunner"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 func TestOnlyEndToEnd(t *testing.T) {
@@ -19,7 +19,7 @@ func TestOnlyEndToEnd(t *testing.T) {
 	o, rows := f.validate(t, "--only", "end-to-end")
 	require.Equal(t, cli.StatusMiss, o.status, o.stdout)
 	require.Len(t, rows, 6)
-	require.Equal(t, baseline.Miss, rows["transactions-throughput"].Verdict)
+	require.Equal(t, verdict.Miss, rows["transactions-throughput"].Verdict)
 
 	only := *f.plan
 	f.validate(t)

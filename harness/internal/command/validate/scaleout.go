@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
@@ -205,24 +206,24 @@ func isWaiting(r *results.Row) bool {
 }
 
 // amendScaleOut withdraws any verdict but a miss unless all sizes were measured, at full load and on disks.
-func (v *validation) amendScaleOut(f *baseline.Finding, set *results.Set) {
+func (v *validation) amendScaleOut(f *baseline.Outcome, set *results.Set) {
 	waiting := slices.DeleteFunc(scaleOutRows(set, ProcessScaleOut), func(r *results.Row) bool { return !isWaiting(r) })
 	switch err := errors.Join(v.onProcesses.Failure, v.onProcesses.ScaleOutFailure); {
-	case f.Verdict == baseline.Miss:
+	case f.Verdict == verdict.Miss:
 	case v.names[processCases[transactions]] == "":
-		f.Verdict, f.Note = baseline.Missing, "its processes need Linux or macOS"
+		f.Verdict, f.Note = verdict.Missing, "its processes need Linux or macOS"
 	case errors.Is(err, ErrNotMeasured):
-		f.Verdict, f.Note = baseline.Missing, err.Error()
+		f.Verdict, f.Note = verdict.Missing, err.Error()
 	case err != nil:
-		f.Verdict, f.Note = baseline.Missing, "its benchmark failed"
+		f.Verdict, f.Note = verdict.Missing, "its benchmark failed"
 	case v.onProcesses.LeftOut != "":
-		f.Verdict, f.Note = baseline.Missing, v.onProcesses.LeftOut+": use a larger machine, or --only scaling with fewer --nodes"
+		f.Verdict, f.Note = verdict.Missing, v.onProcesses.LeftOut+": use a larger machine, or --only scaling with fewer --nodes"
 	case len(waiting) > 0: // a wait that grows with the cluster takes no CPU time
 		c, nodes := caseOf(waiting[0].Samples[0])
-		f.Verdict, f.Note = baseline.Missing, fmt.Sprintf("with %d nodes, %s used only %s of the reference's CPU time per node: find what they wait for by phantom load",
+		f.Verdict, f.Note = verdict.Missing, fmt.Sprintf("with %d nodes, %s used only %s of the reference's CPU time per node: find what they wait for by phantom load",
 			nodes, c, percent(waiting[0].Median(SaturationUnit)))
 	case v.onProcesses.NotDurable != nil:
-		f.Verdict, f.Note = baseline.Missing, v.notDurableNote()
+		f.Verdict, f.Note = verdict.Missing, v.notDurableNote()
 	}
 }
 
@@ -234,7 +235,7 @@ func diagnoseScaleOut(x *row, at *results.Row) diagnosis {
 	if changes := at.Median(LeaderChangesUnit); changes > 0 {
 		d.cause += fmt.Sprintf(" Leaders changed %s.", textfmt.Plural(int(changes), "time"))
 	}
-	if x.Verdict == baseline.Miss {
+	if x.Verdict == verdict.Miss {
 		d.recommendations = []recommendation{{
 			Action:   "Compare phantomdb_calls_served_total of the nodes under a load: it names the service that grows with the cluster.",
 			Evidence: []string{strings.TrimSuffix(d.cause, ".")},

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // scalingFigures returns those of a sample with the efficiencies of the busiest node and of all, the loss per node, and the variance.
@@ -62,7 +62,7 @@ func TestEachCaseAndSizeIsJudged(t *testing.T) {
 			continue
 		}
 		require.Equal(t, cli.StatusMiss, o.status, o.stdout)
-		require.Equal(t, map[string]baseline.Verdict{x.missed: baseline.Miss}, o.verdicts(t))
+		require.Equal(t, map[string]verdict.Limit{x.missed: verdict.Miss}, o.verdicts(t))
 		require.Equal(t, x.Name(x.nodes), rows[x.missed].Benchmark)
 		require.Contains(t, o.words(), fmt.Sprintf("With %d nodes, %s take", x.nodes, x.ScaleOutCase))
 	}
@@ -73,14 +73,14 @@ func TestCaseNearItsLimitGetsMoreSamples(t *testing.T) {
 	low, high := scalingFigures(0.88, 1, 0, 0), scalingFigures(0.92, 1, 0, 0)
 	for _, x := range []struct {
 		figures []string
-		verdict baseline.Verdict
+		verdict verdict.Limit
 		samples int
 	}{
-		{[]string{low}, baseline.Miss, 6},
-		{[]string{high, high, low}, baseline.Pass, 6},
-		{[]string{high, low, low, low, low, low, low, low, low}, baseline.Miss, 8},
-		{[]string{low, low, low, low, high, high, high, high, high}, baseline.Pass, 8},
-		{[]string{low, low, high}, undecided, 18},
+		{[]string{low}, verdict.Miss, 6},
+		{[]string{high, high, low}, verdict.Pass, 6},
+		{[]string{high, low, low, low, low, low, low, low, low}, verdict.Miss, 8},
+		{[]string{low, low, low, low, high, high, high, high, high}, verdict.Pass, 8},
+		{[]string{low, low, high}, verdict.Undecided, 18},
 	} {
 		f := newFakeCluster()
 		f.scaleOut = map[string][]string{name: x.figures}
@@ -103,7 +103,7 @@ func TestUnfinishedScalingDoesNotPass(t *testing.T) {
 		f := newFakeCluster()
 		f.ending = x.ending
 		o, rows := f.validate(t, "--only", "scaling")
-		require.Equal(t, undecided, rows["scaling-linear"].Verdict)
+		require.Equal(t, verdict.Undecided, rows["scaling-linear"].Verdict)
 		require.Equal(t, x.status, o.status)
 		require.Contains(t, o.words(), says)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/explain/accounting"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -102,7 +102,7 @@ func (r *record) table() *cli.Table {
 	if r.Against != nil {
 		t.Head = append(t.Head, "change")
 	}
-	paints, subject := map[baseline.Verdict]cli.Paint{baseline.Pass: cli.Green, baseline.Miss: cli.Red, undecided: cli.Yellow}, ""
+	paints, subject := map[verdict.Limit]cli.Paint{verdict.Pass: cli.Green, verdict.Miss: cli.Red, verdict.Undecided: cli.Yellow}, ""
 	for _, l := range r.lines() {
 		cells := []cli.Cell{{}, {Text: l.quantity}, {Text: l.limitText()}, {Text: l.valueText() + l.errorText()}, cli.Text(string(l.Verdict), paints[l.Verdict])}
 		if l.subject != subject {
@@ -122,7 +122,7 @@ func (r *record) reasons() (list []string) {
 	subjects := map[string]string{}
 	for _, l := range r.lines() {
 		switch known := subjects[l.Note]; {
-		case l.Note == "" || l.Verdict == baseline.Pass:
+		case l.Note == "" || l.Verdict == verdict.Pass:
 		case known == "":
 			notes, subjects[l.Note] = append(notes, l.Note), l.subject
 		case !strings.HasSuffix(known, l.subject):

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 )
 
@@ -79,13 +80,13 @@ var ageAndIdleCriteria = []criterion{
 func (b benchmark) isOfStorage() bool { return slices.Contains(StorageBenchmarks, b.function()) }
 
 // amendStorage adds the measurements to a miss, and withdraws any other verdict of a benchmark that did not reach its end.
-func (v *validation) amendStorage(f *baseline.Finding, b benchmark) {
+func (v *validation) amendStorage(f *baseline.Outcome, b benchmark) {
 	switch err := cmp.Or(v.onProcesses.StorageFailures[b.function()], v.onProcesses.Failure); {
-	case f.Verdict == baseline.Miss:
+	case f.Verdict == verdict.Miss:
 		f.Note = v.onProcesses.Evidence[b.name]
 	case errors.Is(err, ErrNotMeasured):
-		f.Verdict, f.Note = baseline.Missing, err.Error()
+		f.Verdict, f.Note = verdict.Missing, err.Error()
 	case err != nil:
-		f.Verdict, f.Note = baseline.Missing, "its benchmark failed"
+		f.Verdict, f.Note = verdict.Missing, "its benchmark failed"
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/pgmock"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // writeStorage writes a line for each row of storage in a plan, at half of its limit unless f.storage says otherwise.
@@ -70,8 +70,8 @@ func TestFailureOfStorageWithdrawsOnlyItsOwnRows(t *testing.T) {
 		o, rows := f.validate(t, "--mode", "long-running", "--only", "age,idle")
 		require.Equal(t, status, o.status, o.stdout)
 		require.Contains(t, o.stdout, err.Error())
-		require.Equal(t, undecided, rows["age-queue-oldest"].Verdict)
-		require.Equal(t, baseline.Pass, rows["idle-cpu"].Verdict)
+		require.Equal(t, verdict.Undecided, rows["age-queue-oldest"].Verdict)
+		require.Equal(t, verdict.Pass, rows["idle-cpu"].Verdict)
 	}
 }
 

@@ -10,31 +10,29 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/command/report"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // A row passes, misses or is undecided. Its finding tells the reasons for the last one apart.
 
-// undecided is the verdict of a row that the run cannot judge. Its note has the reason, and what would decide it.
-const undecided baseline.Verdict = "undecided"
-
 // verdictOrder has the verdicts of rows, the worst first.
-var verdictOrder = []baseline.Verdict{baseline.Miss, undecided, baseline.Pass, baseline.NotApplicable}
+var verdictOrder = []verdict.Limit{verdict.Miss, verdict.Undecided, verdict.Pass, verdict.NotApplicable}
 
 // acceptMetLimit lets a finding pass whose median meets its limit: other programs and elections can only make a time or a rate worse,
 // and they reach both sides of the scaling. No weaker bound excuses a miss.
-func acceptMetLimit(f *baseline.Finding) {
+func acceptMetLimit(f *baseline.Outcome) {
 	isMet := f.Margin > 0 || (f.Margin == 0 && strings.HasSuffix(f.Entry.Limit.Op, "="))
 	switch {
-	case isMet && (f.Verdict == baseline.Noise || f.Verdict == baseline.Busy):
-		f.Verdict, f.Note = baseline.Pass, ""
-	case f.Verdict == baseline.Known:
-		f.Verdict = baseline.Miss
+	case isMet && (f.Verdict == verdict.WithinNoise || f.Verdict == verdict.BusyMachine):
+		f.Verdict, f.Note = verdict.Pass, ""
+	case f.Verdict == verdict.KnownMiss:
+		f.Verdict = verdict.Miss
 	}
 }
 
 // isNearLimit reports whether more samples may change a finding that has not passed.
-func isNearLimit(f baseline.Finding) bool {
-	return f.Verdict == baseline.Noise || (f.Verdict == baseline.Miss && !f.Summary.Bounded())
+func isNearLimit(f baseline.Outcome) bool {
+	return f.Verdict == verdict.WithinNoise || (f.Verdict == verdict.Miss && !f.Summary.Bounded())
 }
 
 // MostSamples returns up to how many samples a case gets while it is near its limit. The modes with one sample have long ones, and the
@@ -52,16 +50,16 @@ func (r *row) setVerdict(isIndicative bool) {
 	r.Verdict, r.Note = f.Verdict, f.Note
 	remedy := ""
 	switch {
-	case f.Verdict == baseline.Miss && isIndicative:
+	case f.Verdict == verdict.Miss && isIndicative:
 		r.Note, remedy = "it misses a limit that is not set for this mode", "the standard mode"
-	case f.Verdict == baseline.Noise:
+	case f.Verdict == verdict.WithinNoise:
 		r.Note, remedy = cmp.Or(f.Note, fmt.Sprintf("its %d samples are on both sides of the limit", f.Summary.N)), "a longer --duration"
-	case f.Verdict == baseline.Missing:
+	case f.Verdict == verdict.Missing:
 		remedy = "a run without that"
-	case f.Verdict != baseline.Busy:
+	case f.Verdict != verdict.BusyMachine:
 		return
 	}
-	r.Verdict = undecided
+	r.Verdict = verdict.Undecided
 	if remedy != "" && !strings.Contains(r.Note, ": ") { // or the note names its own
 		r.Note += ": " + remedy + " would decide it"
 	}
@@ -76,7 +74,7 @@ type line struct {
 // lines returns the baselines of the specification, and those of the mode. A run of some rows has a line for each.
 func (r *record) lines() (all []line) {
 	for _, x := range r.Rows {
-		if x.Verdict == baseline.NotApplicable {
+		if x.Verdict == verdict.NotApplicable {
 			continue
 		}
 		l := r.lineOf(x)
@@ -132,16 +130,16 @@ func (r *record) setVerdict() {
 		return
 	}
 	first := tallies[0]
-	verbs := map[baseline.Verdict][2]string{baseline.Pass: {"passes", "pass"}, baseline.Miss: {"misses", "miss"}, undecided: {"is undecided", "are undecided"}}
+	verbs := map[verdict.Limit][2]string{verdict.Pass: {"passes", "pass"}, verdict.Miss: {"misses", "miss"}, verdict.Undecided: {"is undecided", "are undecided"}}
 	verb := func(t report.Tally) string { return verbs[t.Verdict][min(t.Count-1, 1)] }
-	r.Status = map[baseline.Verdict]int{baseline.Pass: cli.StatusOK, baseline.Miss: cli.StatusMiss, undecided: cli.StatusMissing}[first.Verdict]
+	r.Status = map[verdict.Limit]int{verdict.Pass: cli.StatusOK, verdict.Miss: cli.StatusMiss, verdict.Undecided: cli.StatusMissing}[first.Verdict]
 	r.Verdict = fmt.Sprintf("%d of %s %s", first.Count, textfmt.Plural(len(lines), "baseline"), verb(first))
-	if len(tallies) > 1 && tallies[1].Verdict == undecided {
+	if len(tallies) > 1 && tallies[1].Verdict == verdict.Undecided {
 		r.Verdict += fmt.Sprintf(", and %d %s", tallies[1].Count, verb(tallies[1]))
 	}
-	if first.Verdict != baseline.Pass {
+	if first.Verdict != verdict.Pass {
 		worst := slices.MinFunc(lines, func(a, b line) int { return compareRows(a.row, b.row) })
-		if r.tightest != nil && r.tightest.Verdict == baseline.Miss { // the row that the screen explains
+		if r.tightest != nil && r.tightest.Verdict == verdict.Miss { // the row that the screen explains
 			worst = r.lineOf(r.tightest)
 		}
 		r.Verdict += " (" + worst.subject + ", " + worst.quantity + ")"

@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/dbserver"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/redact"
 )
 
@@ -238,11 +239,11 @@ func (c *Check) bounds(before, after []Counts) (low, high int64) {
 func (c *Check) Judgement() slo.Judgement {
 	switch {
 	case c.Violation != "":
-		return slo.Judgement{Name: c.Text, State: slo.Missed, Detail: c.Violation}
+		return slo.Judgement{Name: c.Text, State: verdict.Miss, Detail: c.Violation}
 	case c.Unanswered != "":
-		return slo.Judgement{Name: c.Text, State: slo.Undecided, Detail: c.Unanswered}
+		return slo.Judgement{Name: c.Text, State: verdict.Undecided, Detail: c.Unanswered}
 	}
-	return slo.Judgement{Name: c.Text, State: slo.Held}
+	return slo.Judgement{Name: c.Text, State: verdict.Pass}
 }
 
 // queryNumber returns the result of a check's query, or its number of rows for an empty check. NULL counts as 0.

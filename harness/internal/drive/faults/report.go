@@ -7,11 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
-	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
-
 	"github.com/phantomdb/phantomdb/harness/fault"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
 )
 
 // Effects has the effects of all faults in a measurement.

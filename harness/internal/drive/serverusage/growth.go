@@ -179,7 +179,7 @@ func (s *serverSeries) last(column string) float64 {
 // A GrowthReport has the final size of a server, its growth, and when a limit is reached.
 type GrowthReport struct {
 	Server, Summary string
-	Findings        []artifact.Finding
+	Findings        []artifact.Observation
 }
 
 // Reports returns a report for each server. After an overload they have no findings: a server's queues then grow, with their memory and

@@ -76,7 +76,7 @@ func (s *serverSeries) longestUptime() *artifact.Series {
 
 // findings returns the leaks in the server's longest uptime, each with the functions whose memory or goroutines have grown.
 // Growth of memory that caches can explain has the reason CacheReason instead.
-func (s *serverSeries) findings() []artifact.Finding {
+func (s *serverSeries) findings() []artifact.Observation {
 	uptime := s.longestUptime()
 	found := drift.Find(uptime)
 	for i := range found {
@@ -95,7 +95,7 @@ func (s *serverSeries) findings() []artifact.Finding {
 // hours to fill under a light load.
 const CacheReason = "caches"
 
-func isHeapLeak(f artifact.Finding) bool { return strings.HasPrefix(f.Text, heapColumn+" ") }
+func isHeapLeak(f artifact.Observation) bool { return strings.HasPrefix(f.Text, heapColumn+" ") }
 
 // A node permits up to maxGarbageBytes between two collections. With little to do, as in a large cluster, it grows by them until the
 // runtime forces one after forcedCollectionSeconds.

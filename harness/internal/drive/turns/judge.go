@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/base/unitname"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 const (
@@ -55,7 +56,7 @@ func independentRatios(samples []Sample) []float64 {
 func Judge(samples []Sample, threshold float64, benchmarks int) *regression.Row {
 	unknown := regression.Share(math.Inf(1))
 	r := &regression.Row{
-		Unit: unitname.TurnCPU, Class: regression.CPU, Verdict: regression.Inconclusive, Pairs: len(samples), Floor: regression.Share(threshold),
+		Unit: unitname.TurnCPU, Class: regression.CPU, Verdict: verdict.Inconclusive, Pairs: len(samples), Floor: regression.Share(threshold),
 		Low: -unknown, High: unknown, Detectable: unknown, P: 1,
 	}
 	if len(samples) == 0 {
@@ -80,11 +81,11 @@ func Judge(samples []Sample, threshold float64, benchmarks int) *regression.Row 
 	r.Detectable = regression.Share(math.Expm1(max(floor, floor/2+e.HalfWidth(), statistics.Normal(1-limit)*deviation) + 0.84*deviation))
 	switch {
 	case e.P < limit && e.Center > floor && e.Low > floor/2:
-		r.Verdict, r.Confirmed = regression.Regress, true
+		r.Verdict, r.Confirmed = verdict.Regress, true
 	case e.P < limit && e.Center < -floor && e.High < -floor/2:
-		r.Verdict, r.Confirmed = regression.Improve, true
+		r.Verdict, r.Confirmed = verdict.Improve, true
 	case -floor <= e.Low && e.High <= floor:
-		r.Verdict = regression.Equivalent
+		r.Verdict = verdict.Equivalent
 	case e.Center > floor && e.Low > 0:
 		r.Unconfirmed, r.Note = true, "worse, but not significantly: more samples would decide"
 	}
@@ -94,7 +95,7 @@ func Judge(samples []Sample, threshold float64, benchmarks int) *regression.Row 
 // IsSmall reports whether an undecided row estimates a slowdown below its threshold, and rules out a clear one: twice the threshold, or
 // three times if there may be none at all. An effect of about the threshold would stay undecided for ever.
 func IsSmall(r *regression.Row) bool {
-	return r.Verdict == regression.Inconclusive && r.Effect <= r.Floor && (r.High <= 2*r.Floor || (r.Low <= 0 && r.High <= 3*r.Floor))
+	return r.Verdict == verdict.Inconclusive && r.Effect <= r.Floor && (r.High <= 2*r.Floor || (r.Low <= 0 && r.High <= 3*r.Floor))
 }
 
 // Leveled returns the samples without most of the changes of the machine's speed, for tools that do not pair them. Each keeps its ratio.

@@ -8,30 +8,30 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/drive/turns"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // The test is repeated after each sample, which must not add up to false alarms or false passes.
 func TestTurnsErrorRatesOfSequentialTest(t *testing.T) {
 	const gates = 300
 	random := rand.New(rand.NewPCG(1, 1))
-	verdicts := func(effect, deviation float64) map[regression.Verdict]int {
-		counts := map[regression.Verdict]int{}
+	verdicts := func(effect, deviation float64) map[verdict.Change]int {
+		counts := map[verdict.Change]int{}
 		for range gates {
 			var samples []turns.Sample
-			verdict := regression.Inconclusive
-			for verdict == regression.Inconclusive && len(samples) < 48 {
+			judged := verdict.Inconclusive
+			for judged == verdict.Inconclusive && len(samples) < 48 {
 				head := (1 + effect) * math.Exp(deviation*random.NormFloat64())
 				samples = append(samples, turns.Sample{Layout: len(samples) + 1, CPU: [2]float64{1, head}})
-				verdict = turns.Judge(samples, turns.Threshold, 1).Verdict
+				judged = turns.Judge(samples, turns.Threshold, 1).Verdict
 			}
-			counts[verdict]++
+			counts[judged]++
 		}
 		return counts
 	}
-	require.LessOrEqual(t, verdicts(0, 0.06)[regression.Regress], gates/100)
-	require.Greater(t, verdicts(0, 0.03)[regression.Equivalent], gates*95/100)
-	require.Greater(t, verdicts(0.03, 0.03)[regression.Regress], gates*95/100)
+	require.LessOrEqual(t, verdicts(0, 0.06)[verdict.Regress], gates/100)
+	require.Greater(t, verdicts(0, 0.03)[verdict.Equivalent], gates*95/100)
+	require.Greater(t, verdicts(0.03, 0.03)[verdict.Regress], gates*95/100)
 }
 
 func TestTurnsSamplesOfOneLayoutCountOnce(t *testing.T) {
@@ -40,6 +40,6 @@ func TestTurnsSamplesOfOneLayoutCountOnce(t *testing.T) {
 		samples = append(samples, turns.Sample{Layout: 1 + i%4, CPU: [2]float64{100, float64(110 + i)}})
 	}
 	r := turns.Judge(samples, turns.Threshold, 1)
-	require.Equal(t, regression.Inconclusive, r.Verdict)
+	require.Equal(t, verdict.Inconclusive, r.Verdict)
 	require.Equal(t, 4, r.Layouts)
 }

@@ -7,12 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/explain/accounting"
-	"github.com/phantomdb/phantomdb/harness/internal/present/finding"
-
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/explain/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/explain/diagnosis"
+	"github.com/phantomdb/phantomdb/harness/internal/present/finding"
 	"github.com/phantomdb/phantomdb/harness/internal/read/statementtimes"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )

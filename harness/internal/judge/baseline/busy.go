@@ -5,30 +5,31 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
 // mayBeDisturbed reports whether other programs can be the reason for the finding's verdict.
-func (f *Finding) mayBeDisturbed() bool {
-	return measure.Timed(f.Entry.Unit) && (f.Verdict == Miss || f.Verdict == Noise)
+func (f *Outcome) mayBeDisturbed() bool {
+	return measure.Timed(f.Entry.Unit) && (f.Verdict == verdict.Miss || f.Verdict == verdict.WithinNoise)
 }
 
 // checkBusyMachine judges a time or a rate that has not passed again, by the row's undisturbed samples. If those are
 // fewer than half, the verdict is Busy.
-func (f *Finding) checkBusyMachine(row *results.Row) {
+func (f *Outcome) checkBusyMachine(row *results.Row) {
 	quiet, note := undisturbed(row)
 	switch {
 	case note == "" || !f.mayBeDisturbed() || f.Entry.failsTooOften(row):
 	case quiet == nil:
-		f.Verdict = Busy
+		f.Verdict = verdict.BusyMachine
 		f.addNote(note + ": measure on an idle machine")
 	default:
 		// Fewer samples may have no interval, so they only decide if they all agree.
 		again, values := f.Entry.judgeRow(quiet), quiet.Values(f.Entry.Unit)
 		met := len(slices.DeleteFunc(slices.Clone(values), func(v float64) bool { return !f.Entry.Limit.isMetBy(v) }))
 		if !again.Summary.Bounded() && met > 0 && met < len(values) {
-			again.Verdict = Noise
+			again.Verdict = verdict.WithinNoise
 		}
 		*f = again
 		f.addNote(note + ", which are left out")
@@ -36,10 +37,10 @@ func (f *Finding) checkBusyMachine(row *results.Row) {
 }
 
 // checkBusyCurve makes the verdict of a scaling law Busy if it has not passed and most samples of a size were disturbed.
-func (f *Finding) checkBusyCurve(rows []*results.Row) {
+func (f *Outcome) checkBusyCurve(rows []*results.Row) {
 	for _, row := range rows {
 		if quiet, note := undisturbed(row); quiet == nil && f.mayBeDisturbed() {
-			f.Verdict = Busy
+			f.Verdict = verdict.BusyMachine
 			f.addNote(row.Name + ": " + note + ": measure on an idle machine")
 		}
 	}

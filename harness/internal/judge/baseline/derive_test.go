@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -40,7 +41,7 @@ func TestDerive(t *testing.T) {
 	list, err := parse(strings.ReplaceAll(out.String(), "reason:", "reason: measured"))
 	require.NoError(t, err)
 	for _, f := range baseline.Judge(list, text("quick", "Put/clients=1 8 msgs/op 0 fsyncs/op 1004 wire-B/op")) {
-		require.Equal(t, baseline.Pass, f.Verdict)
+		require.Equal(t, verdict.Pass, f.Verdict)
 	}
 	_, err = parse(out.String())
 	require.ErrorContains(t, err, "field reason is empty")
@@ -76,7 +77,7 @@ func TestDeriveRoundTrip(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, list, 3)
 	for _, f := range baseline.Judge(list, set) {
-		require.Equal(t, baseline.Pass, f.Verdict)
+		require.Equal(t, verdict.Pass, f.Verdict)
 		require.Equal(t, f.Summary.Median, f.Entry.Value)
 	}
 }
@@ -99,10 +100,10 @@ func TestDeriveOfNoAllocation(t *testing.T) {
 	list, err := parse(strings.ReplaceAll(out.String(), "reason:", "reason: measured"))
 	require.NoError(t, err)
 	for _, f := range baseline.Judge(list, samples("10000")) {
-		require.Equal(t, baseline.Pass, f.Verdict)
+		require.Equal(t, verdict.Pass, f.Verdict)
 	}
 	for _, f := range baseline.Judge(list, text("quick", "Get@10000 0.9 mallocs/op 0 allocs/op")) {
-		require.Equal(t, baseline.Miss, f.Verdict)
+		require.Equal(t, verdict.Miss, f.Verdict)
 	}
 
 	out.Reset()

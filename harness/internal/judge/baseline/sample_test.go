@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -16,7 +16,7 @@ import (
 func TestInvalidSamplesAreMissing(t *testing.T) {
 	rows := append(slices.Repeat([]string{"Put/disk=sync 1 invalid"}, 5), "Put/disk=sync 4e6 avg-ns")
 	f := judge(t, latency, text("standard", rows...))[0]
-	require.Equal(t, baseline.Missing, f.Verdict)
+	require.Equal(t, verdict.Missing, f.Verdict)
 	require.Equal(t, "5 of 6 samples are missing: invalid", f.Note)
 	require.Equal(t, 1, f.Summary.N)
 
@@ -25,18 +25,18 @@ func TestInvalidSamplesAreMissing(t *testing.T) {
 		set.Skips = append(set.Skips, results.Skip{Package: "p.q", Name: "Put/disk=sync", Why: "saturated", File: "text", Line: 20 + line})
 	}
 	f = judge(t, latency, set)[0]
-	require.Equal(t, baseline.Missing, f.Verdict)
+	require.Equal(t, verdict.Missing, f.Verdict)
 	require.Equal(t, "5 of 6 samples are missing, the first: skipped (text:20): saturated", f.Note)
 
 	f = judge(t, latency, text("standard", "Put/disk=sync@1 1 invalid", "Put/disk=sync 4e6 avg-ns"))[0]
 	require.Equal(t, "1 of 2 samples are missing: invalid", f.Note, "how short it was is of no interest")
 	f = judge(t, latency, text("standard", "Put/disk=sync 1 invalid"))[0]
-	require.Equal(t, baseline.Missing, f.Verdict)
+	require.Equal(t, verdict.Missing, f.Verdict)
 	require.Equal(t, "1 of 1 samples are missing: invalid", f.Note)
 	require.Zero(t, f.Summary.N)
 
 	f = judge(t, latency, text("standard", "Put/disk=sync 0 invalid 4e6 avg-ns"))[0]
-	require.Equal(t, baseline.Pass, f.Verdict)
+	require.Equal(t, verdict.Pass, f.Verdict)
 }
 
 // The values on the line of an invalid sample are in no figure.
@@ -48,7 +48,7 @@ func TestInvalidSamplesHaveNoValues(t *testing.T) {
 
 func TestRemainingSamplesCanMiss(t *testing.T) {
 	f := judge(t, latency, text("standard", "Put/disk=sync 1 invalid", "Put/disk=sync 6e6 avg-ns"))[0]
-	require.Equal(t, baseline.Miss, f.Verdict)
+	require.Equal(t, verdict.Miss, f.Verdict)
 	require.Equal(t, "1 of 2 samples are missing: invalid", f.Note)
 }
 
@@ -62,10 +62,10 @@ func TestRemainingSamplesCannotPass(t *testing.T) {
 		for _, ns := range rows {
 			list = append(list, "Put/disk=sync "+ns+" avg-ns")
 		}
-		require.Equal(t, baseline.Missing, judge(t, latency, text("standard", list...))[0].Verdict, "%v", rows)
+		require.Equal(t, verdict.Missing, judge(t, latency, text("standard", list...))[0].Verdict, "%v", rows)
 	}
 	const known = "level x\nbench: p.q Put\nunit: ops/s\nlimit: > 1000\nknown: > 800\n"
-	require.Equal(t, baseline.Missing, judge(t, known, text("quick", "Put 1 invalid", "Put 900 ops/s"))[0].Verdict)
+	require.Equal(t, verdict.Missing, judge(t, known, text("quick", "Put 1 invalid", "Put 900 ops/s"))[0].Verdict)
 }
 
 // A remark belongs to the package in whose output it appears.
@@ -73,7 +73,7 @@ func TestSkipsOfAnotherPackage(t *testing.T) {
 	set := results.Read("text", strings.NewReader("phantom-mode: standard\npkg: p.other\n# skipped BenchmarkPut/disk=sync: no disk\nPASS\n"+
 		"pkg: p.q\nBenchmarkPut/disk=sync 5000 4e6 avg-ns\nPASS\n"))
 	f := judge(t, latency, set)[0]
-	require.Equal(t, baseline.Pass, f.Verdict)
+	require.Equal(t, verdict.Pass, f.Verdict)
 	require.Empty(t, f.Note)
 
 	set = results.Read("text", strings.NewReader("phantom-mode: standard\npkg: p.other\n# skipped BenchmarkPut/disk=sync: no disk\nPASS\n"+
@@ -84,19 +84,19 @@ func TestSkipsOfAnotherPackage(t *testing.T) {
 // Elections that a benchmark does not intend count as interfering load.
 func TestElectionsMarkARow(t *testing.T) {
 	f := judge(t, latency, text("standard", "Put/disk=sync 4e6 avg-ns 7 elections", "Put/disk=sync 4e6 avg-ns 0 elections"))[0]
-	require.Equal(t, baseline.Noise, f.Verdict)
+	require.Equal(t, verdict.WithinNoise, f.Verdict)
 	require.Equal(t, "1 of 2 samples had unplanned elections", f.Note)
 	f = judge(t, latency, text("standard", "Put/disk=sync 6e6 avg-ns 7 elections"))[0]
-	require.Equal(t, baseline.Miss, f.Verdict)
+	require.Equal(t, verdict.Miss, f.Verdict)
 	f = judge(t, latency, text("standard", "Put/disk=sync 4e6 avg-ns 0 elections"))[0]
-	require.Equal(t, baseline.Pass, f.Verdict)
+	require.Equal(t, verdict.Pass, f.Verdict)
 	const about = "band x\nbench: p.q Put\nunit: elections\nvalue: 7\nallow: 0\nruns: 20\n"
-	require.Equal(t, baseline.Pass, judge(t, about, text("quick", "Put 7 elections"))[0].Verdict)
+	require.Equal(t, verdict.Pass, judge(t, about, text("quick", "Put 7 elections"))[0].Verdict)
 }
 
 func TestScalingOfSamplesThatAreMissing(t *testing.T) {
 	const efficiency = "scaling x\nbench: p.q Scale/nodes=*\nunit: ops/s\nlaw: efficiency\nfrom: 1\nto: 2\nlimit: >= 0.9\n"
 	f := judge(t, efficiency, text("quick", "Scale/nodes=1 100 ops/s", "Scale/nodes=2 200 ops/s", "Scale/nodes=2 1 invalid"))[0]
-	require.Equal(t, baseline.Missing, f.Verdict)
+	require.Equal(t, verdict.Missing, f.Verdict)
 	require.Equal(t, "Scale/nodes=2: 1 of 2 samples are missing: invalid", f.Note)
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -18,7 +19,7 @@ type point struct {
 
 // judgeScaling judges a scaling law by the rows of one benchmark. Rows with different numbers of processors or modes are
 // judged separately. The verdict is Missing if a required size was not measured, or a row lacks usable samples.
-func (e *Entry) judgeScaling(rows []*results.Row, set *results.Set) []Finding {
+func (e *Entry) judgeScaling(rows []*results.Row, set *results.Set) []Outcome {
 	type curve struct {
 		procs int
 		mode  string
@@ -32,16 +33,16 @@ func (e *Entry) judgeScaling(rows []*results.Row, set *results.Set) []Finding {
 		}
 		members[c] = append(members[c], row)
 	}
-	var list []Finding
+	var list []Outcome
 	for _, c := range curves {
-		f := Finding{Entry: e, Row: e.Bench, Procs: c.procs, Mode: c.mode}
+		f := Outcome{Entry: e, Row: e.Bench, Procs: c.procs, Mode: c.mode}
 		points, note := e.perNodeThroughput(members[c], set)
 		if note == "" {
 			note = e.missingPoints(points)
 		}
 		switch {
 		case note != "":
-			f.Verdict, f.Note = Missing, note
+			f.Verdict, f.Note = verdict.Missing, note
 		case e.Law == LawEfficiency:
 			f.judgeEfficiency(points)
 		default:
@@ -101,7 +102,7 @@ func (e *Entry) missingPoints(points []point) string {
 
 // judgeEfficiency sets f's summary and verdict from the scaling efficiency: the throughput per node with Entry.To
 // nodes, relative to that with Entry.From nodes.
-func (f *Finding) judgeEfficiency(points []point) {
+func (f *Outcome) judgeEfficiency(points []point) {
 	at := func(n int) results.Summary {
 		return points[slices.IndexFunc(points, func(p point) bool { return p.n == n })].perNode
 	}
@@ -111,10 +112,10 @@ func (f *Finding) judgeEfficiency(points []point) {
 
 // judgeSteps judges the loss or the gain for each added node, between neighbouring sizes. The result is that of the worst pair: one
 // that misses the limit, else one within noise, and among equals the one with the least margin.
-func (f *Finding) judgeSteps(points []point) {
+func (f *Outcome) judgeSteps(points []point) {
 	first := points[slices.IndexFunc(points, func(p point) bool { return p.n == f.Entry.From })]
-	rank := map[Verdict]int{Pass: 0, Noise: 1, Known: 2, Miss: 3}
-	worst := Finding{}
+	rank := map[verdict.Limit]int{verdict.Pass: 0, verdict.WithinNoise: 1, verdict.KnownMiss: 2, verdict.Miss: 3}
+	worst := Outcome{}
 	for i, p := range points[1:] {
 		last := points[i]
 		if last.n < f.Entry.From || p.n > f.Entry.To {
@@ -123,7 +124,7 @@ func (f *Finding) judgeSteps(points []point) {
 		r := p.perNode.Over(last.perNode)
 		added, extreme := float64(p.n-last.n), "largest"
 		lost := func(share float64) float64 { return 1 - math.Pow(share, 1/added) }
-		pair := Finding{Entry: f.Entry, Summary: results.Summary{N: r.N, Median: lost(r.Median), Low: lost(r.High), High: lost(r.Low)}}
+		pair := Outcome{Entry: f.Entry, Summary: results.Summary{N: r.N, Median: lost(r.Median), Low: lost(r.High), High: lost(r.Low)}}
 		if f.Entry.Law == lawGain {
 			gained := func(share float64) float64 {
 				return (share*float64(p.n) - float64(last.n)) / added * last.perNode.Median / first.perNode.Median

@@ -3,18 +3,20 @@ package baseline
 import (
 	"fmt"
 	"math"
+
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
-// A Statement is a Finding for JSON. It is complete without the baseline file and the results. Unknown fields
+// A Statement is an Outcome for JSON. It is complete without the baseline file and the results. Unknown fields
 // are absent.
 type Statement struct {
-	Baseline   string  `json:"baseline"`
-	Kind       Kind    `json:"kind"`
-	Verdict    Verdict `json:"verdict"`
-	Package    string  `json:"package"`
-	Benchmark  string  `json:"benchmark"`
-	Processors int     `json:"processors,omitempty"`
-	Mode       string  `json:"mode,omitempty"`
+	Baseline   string        `json:"baseline"`
+	Kind       Kind          `json:"kind"`
+	Verdict    verdict.Limit `json:"verdict"`
+	Package    string        `json:"package"`
+	Benchmark  string        `json:"benchmark"`
+	Processors int           `json:"processors,omitempty"`
+	Mode       string        `json:"mode,omitempty"`
 	// Unit applies to Value, Low and High. It is "" for a scaling law, whose value is a ratio.
 	Unit     string `json:"unit,omitempty"`
 	Expected string `json:"expected"`
@@ -32,7 +34,7 @@ type Statement struct {
 }
 
 // Statement returns the finding for JSON.
-func (f *Finding) Statement() Statement {
+func (f *Outcome) Statement() Statement {
 	e := f.Entry
 	s := Statement{
 		Baseline: e.Name, Kind: e.Kind, Verdict: f.Verdict, Package: e.Package, Benchmark: f.Row, Processors: f.Procs, Mode: f.Mode,

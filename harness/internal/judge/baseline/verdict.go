@@ -6,34 +6,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// A Verdict is the result of comparing an expectation with measurements.
-type Verdict string
-
-// The verdicts, as they are printed.
-const (
-	Pass Verdict = "pass"
-	Miss Verdict = "miss"
-	// Known means that the limit is missed, but the entry's Known limit holds.
-	Known Verdict = "known miss"
-	// Noise means that the confidence interval of the samples contains the limit.
-	Noise Verdict = "within noise"
-	// Busy means that a time or a rate did not meet its limit while other programs took much of the machine. That is
-	// neither a pass nor a miss.
-	Busy Verdict = "busy machine"
-	// Missing means that the results lack the benchmark or its unit, or have too few operations.
-	Missing Verdict = "missing"
-	// NotApplicable means that there are no results of the entry's modes.
-	NotApplicable Verdict = "not applicable"
-)
-
-// A Finding is the verdict of one entry for one row of results.
-type Finding struct {
+// An Outcome is the verdict of one entry for one row of results.
+type Outcome struct {
 	Entry   *Entry
-	Verdict Verdict
+	Verdict verdict.Limit
 	// Row is the benchmark's name in the results, or in the entry if there are no results. Procs and Mode describe
 	// the row.
 	Row   string
@@ -79,12 +60,12 @@ const electionsUnit = "elections"
 
 // Judge returns the findings for all entries, in their order. An entry whose name has a star has a finding for
 // each matching row, a scaling law has one for all its rows. Each entry has at least one.
-func Judge(entries []*Entry, set *results.Set) []Finding {
+func Judge(entries []*Entry, set *results.Set) []Outcome {
 	rows := set.Rows()
-	var list []Finding
+	var list []Outcome
 	for _, e := range entries {
 		findings := e.judge(rows, set)
-		isMet := !slices.ContainsFunc(findings, func(f Finding) bool { return f.Verdict != Pass })
+		isMet := !slices.ContainsFunc(findings, func(f Outcome) bool { return f.Verdict != verdict.Pass })
 		for _, f := range findings {
 			if isMet && e.Known.Op != "" {
 				f.Stale = true
@@ -100,7 +81,7 @@ func Judge(entries []*Entry, set *results.Set) []Finding {
 }
 
 // judge compares the results of the benchmarks that match the entry with its expectation.
-func (e *Entry) judge(rows []*results.Row, set *results.Set) []Finding {
+func (e *Entry) judge(rows []*results.Row, set *results.Set) []Outcome {
 	var mine []*results.Row
 	modes := false
 	for _, row := range rows {
@@ -114,13 +95,13 @@ func (e *Entry) judge(rows []*results.Row, set *results.Set) []Finding {
 	}
 	switch {
 	case !modes:
-		return []Finding{e.findingWithoutRow(NotApplicable, "no results of mode "+strings.Join(e.Modes, " or "))}
+		return []Outcome{e.findingWithoutRow(verdict.NotApplicable, "no results of mode "+strings.Join(e.Modes, " or "))}
 	case len(mine) == 0:
-		return []Finding{e.findingWithoutRow(Missing, e.whyMissing(set))}
+		return []Outcome{e.findingWithoutRow(verdict.Missing, e.whyMissing(set))}
 	case e.Kind == Scaling:
 		return e.judgeScaling(mine, set)
 	}
-	var list []Finding
+	var list []Outcome
 	for _, row := range mine {
 		f := e.judgeRow(row)
 		f.checkBusyMachine(row)
@@ -133,7 +114,7 @@ func (e *Entry) judge(rows []*results.Row, set *results.Set) []Finding {
 
 // checkElections turns a pass into Noise if samples had unplanned elections, which distort the measurement. A miss
 // remains a miss.
-func (f *Finding) checkElections(row *results.Row) {
+func (f *Outcome) checkElections(row *results.Row) {
 	n := 0
 	for _, v := range row.Values(electionsUnit) {
 		if v > 0 {
@@ -143,21 +124,21 @@ func (f *Finding) checkElections(row *results.Row) {
 	if n == 0 || f.Entry.Unit == electionsUnit {
 		return
 	}
-	if f.Verdict == Pass {
-		f.Verdict = Noise
+	if f.Verdict == verdict.Pass {
+		f.Verdict = verdict.WithinNoise
 	}
 	f.addNote(fmt.Sprintf("%d of %d samples had unplanned elections", n, len(row.Samples)))
 }
 
 // checkMissingSamples changes any verdict except Miss to Missing if some samples of the row were skipped or are
 // invalid. The remaining samples are biased: a system that saturates in five of six runs would pass by the sixth.
-func (f *Finding) checkMissingSamples(row *results.Row, set *results.Set) {
+func (f *Outcome) checkMissingSamples(row *results.Row, set *results.Set) {
 	note := missingSamples(row, set)
 	if note == "" {
 		return
 	}
-	if f.Verdict != Miss {
-		f.Verdict = Missing
+	if f.Verdict != verdict.Miss {
+		f.Verdict = verdict.Missing
 	}
 	f.addNote(note)
 }
@@ -185,7 +166,7 @@ func missingSamples(row *results.Row, set *results.Set) string {
 }
 
 // addNote adds a sentence to the note that explains the verdict.
-func (f *Finding) addNote(text string) {
+func (f *Outcome) addNote(text string) {
 	if f.Note != "" {
 		text = f.Note + "; " + text
 	}
@@ -221,8 +202,8 @@ func (e *Entry) matches(row string) bool {
 }
 
 // findingWithoutRow returns a finding without measurements.
-func (e *Entry) findingWithoutRow(v Verdict, note string) Finding {
-	return Finding{Entry: e, Verdict: v, Row: e.Bench, Note: note}
+func (e *Entry) findingWithoutRow(v verdict.Limit, note string) Outcome {
+	return Outcome{Entry: e, Verdict: v, Row: e.Bench, Note: note}
 }
 
 // whyMissing returns the reason why the harness skipped the benchmark, or else a note that the results lack it.
@@ -261,13 +242,13 @@ func (e *Entry) usableSamples(row *results.Row) (*results.Row, string) {
 
 // judgeRow compares the results of a single benchmark with the entry's expectation. A level is also missed if more than
 // maxErrors of the operations failed.
-func (e *Entry) judgeRow(row *results.Row) Finding {
-	f := Finding{Entry: e, Row: row.Name, Procs: row.Procs, Mode: row.Mode}
+func (e *Entry) judgeRow(row *results.Row) Outcome {
+	f := Outcome{Entry: e, Row: row.Name, Procs: row.Procs, Mode: row.Mode}
 	kept, note := e.usableSamples(row)
 	f.Note = note
 	values := kept.Values(e.Unit)
 	if len(values) == 0 {
-		f.Verdict = Missing
+		f.Verdict = verdict.Missing
 		if note == "" && row.Invalid() < len(row.Samples) {
 			f.Note = "the benchmark does not print " + e.Unit
 		}
@@ -283,7 +264,7 @@ func (e *Entry) judgeRow(row *results.Row) Finding {
 		f.judgeLimit()
 	}
 	if e.failsTooOften(kept) {
-		f.Verdict = Miss
+		f.Verdict = verdict.Miss
 		f.Note = fmt.Sprintf("%.3g of the operations failed, expected at most %g", kept.Median(errorsUnit), maxErrors)
 	}
 	return f
@@ -296,34 +277,34 @@ func (e *Entry) failsTooOften(row *results.Row) bool {
 
 // judgeLimit sets f's verdict and margin by comparing the median with the limit. The verdict is Noise if the interval
 // contains the limit. Otherwise a miss within the entry's Known limit is Known.
-func (f *Finding) judgeLimit() {
+func (f *Outcome) judgeLimit() {
 	l := f.Entry.Limit
 	f.Margin = l.margin(f.Summary.Median)
 	switch known := f.Entry.Known; {
 	case l.isMetBy(f.Summary.Median):
-		f.Verdict = Pass
+		f.Verdict = verdict.Pass
 	case known.Op != "" && known.isMetBy(f.Summary.Median):
-		f.Verdict = Known
+		f.Verdict = verdict.KnownMiss
 	default:
-		f.Verdict = Miss
+		f.Verdict = verdict.Miss
 	}
 	if f.Summary.Covers(l.Value) && f.Summary.Low < f.Summary.High {
-		f.Verdict = Noise
+		f.Verdict = verdict.WithinNoise
 	}
 }
 
 // judgeBand sets f's verdict and margin by comparing the median and its interval with the band. The verdict is Noise if the interval
 // contains the worse end of the band. A value beyond the better end passes, and is stale.
-func (f *Finding) judgeBand() {
+func (f *Outcome) judgeBand() {
 	e, s := f.Entry, f.Summary
 	worse := e.worseSign()
 	off := (s.Median - e.Value) * worse
-	f.Verdict, f.Margin = Pass, 1-math.Abs(off)/e.Allow
+	f.Verdict, f.Margin = verdict.Pass, 1-math.Abs(off)/e.Allow
 	switch {
 	case s.Low < s.High && s.Covers(e.Value+worse*e.Allow):
-		f.Verdict = Noise
+		f.Verdict = verdict.WithinNoise
 	case off > e.Allow:
-		f.Verdict = Miss
+		f.Verdict = verdict.Miss
 	case off < -e.Allow:
 		f.markStale()
 	}
@@ -331,13 +312,13 @@ func (f *Finding) judgeBand() {
 
 // judgeExact sets f's verdict for a band without tolerance: no sample may be worse than the expected value. A median would hide a
 // single deviation.
-func (f *Finding) judgeExact(kept *results.Row) {
+func (f *Outcome) judgeExact(kept *results.Row) {
 	e, better := f.Entry, false
-	f.Verdict = Pass
+	f.Verdict = verdict.Pass
 	for _, s := range kept.Samples {
 		v, ok := s.Get(e.Unit)
 		if ok && (v-e.Value)*e.worseSign() > 0 {
-			f.Verdict, f.Margin = Miss, -1
+			f.Verdict, f.Margin = verdict.Miss, -1
 			f.addNote(fmt.Sprintf("%s:%d: %.10g: every sample must be %.10g", s.File, s.Line, v, e.Value))
 			return
 		}
@@ -357,26 +338,26 @@ func (e *Entry) worseSign() float64 {
 }
 
 // markStale records that a counter is better than its band.
-func (f *Finding) markStale() {
+func (f *Outcome) markStale() {
 	f.Stale, f.Margin = true, 1
 	f.addNote("better than the band: if that is intended, update the value")
 }
 
 // Status returns the exit status for some findings: 1 if an expectation was missed, else 3 if one is missing,
 // within noise, measured on a busy machine or known to be missed, or if none has passed, else 0.
-func Status(list []Finding) int {
+func Status(list []Outcome) int {
 	status := 3
 	for _, f := range list {
-		if f.Verdict == Pass {
+		if f.Verdict == verdict.Pass {
 			status = 0
 			break
 		}
 	}
 	for _, f := range list {
 		switch f.Verdict {
-		case Miss:
+		case verdict.Miss:
 			return 1
-		case Missing, Noise, Known, Busy:
+		case verdict.Missing, verdict.WithinNoise, verdict.KnownMiss, verdict.BusyMachine:
 			status = 3
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/unitname"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // WriteRatios writes the times and rates of the head as multiples of those of the base, in the benchmark format. Both sides ran on
@@ -22,7 +23,7 @@ func WriteRatios(w io.Writer, rows []*regression.Row, base string) error {
 	}
 	declared, pkg := map[string]bool{}, ""
 	for _, r := range rows {
-		if r.Unit == "" || r.Class.IsCount() || r.Pairs == 0 || r.Base <= 0 || r.Verdict == regression.Invalid {
+		if r.Unit == "" || r.Class.IsCount() || r.Pairs == 0 || r.Base <= 0 || r.Verdict == verdict.Invalid {
 			continue
 		}
 		unit, better := unitname.Relative(r.Unit), "lower"

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // maxTableRows is the maximum number of rows of a table that is not shortened. They fit in a terminal, with the text
@@ -15,15 +15,15 @@ const maxTableRows = 15
 // SelectRows shortens a table of more than maxTableRows rows, unless all is set. It keeps the rows for which kept
 // returns true, and those that are not Equivalent until it has maxTableRows. others counts the rest by verdict. rows
 // must be sorted, worst first.
-func SelectRows[R any](rows []R, all bool, verdict func(R) regression.Verdict, kept func(R) bool) (shown []R, others string) {
+func SelectRows[R any](rows []R, all bool, verdictOf func(R) verdict.Change, kept func(R) bool) (shown []R, others string) {
 	if all || len(rows) <= maxTableRows {
 		return rows, ""
 	}
-	var order []regression.Verdict
-	count := map[regression.Verdict]int{}
+	var order []verdict.Change
+	count := map[verdict.Change]int{}
 	for _, r := range rows {
-		v := verdict(r)
-		if kept(r) || v != regression.Equivalent && len(shown) < maxTableRows {
+		v := verdictOf(r)
+		if kept(r) || v != verdict.Equivalent && len(shown) < maxTableRows {
 			shown = append(shown, r)
 			continue
 		}
@@ -42,8 +42,8 @@ func SelectRows[R any](rows []R, all bool, verdict func(R) regression.Verdict, k
 }
 
 // VerdictPaint has the colours of the verdicts in a table.
-var VerdictPaint = map[regression.Verdict]cli.Paint{
-	regression.Regress: cli.Red, regression.Improve: cli.Green, regression.Inconclusive: cli.Yellow, regression.Unstable: cli.Yellow, regression.Invalid: cli.Red, regression.Gone: cli.Red,
+var VerdictPaint = map[verdict.Change]cli.Paint{
+	verdict.Regress: cli.Red, verdict.Improve: cli.Green, verdict.Inconclusive: cli.Yellow, verdict.Unstable: cli.Yellow, verdict.Invalid: cli.Red, verdict.Gone: cli.Red,
 }
 
 // ListSome lists the first few names, and the number of the others.

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // A Lab builds and measures commits. Any error but an *UnusableError ends the search.
@@ -75,8 +76,8 @@ const (
 
 // A Result is what a search has found until it ended.
 type Result struct {
-	// Verdict is that of the ends: regression.Regress, regression.Improve, regression.Equivalent or regression.Inconclusive.
-	Verdict regression.Verdict
+	// Verdict is that of the ends: verdict.Regress, verdict.Improve, verdict.Equivalent or verdict.Inconclusive.
+	Verdict verdict.Change
 	Whole   Change
 	// Steps are the confirmed changes, and Left the ranges that differ or may differ. The worst come first.
 	Steps, Left []Change

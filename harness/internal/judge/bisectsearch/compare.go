@@ -5,6 +5,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 const (
@@ -80,7 +81,7 @@ func (s *search) exhausted(c *comparison) bool { return len(c.scores) >= s.maxPa
 
 // judge returns the verdict of a comparison that is significant beyond floor, lies within margin, or has all of its pairs.
 // It returns "" if the comparison needs more pairs.
-func (s *search) judge(c *comparison, floor, margin float64) regression.Verdict {
+func (s *search) judge(c *comparison, floor, margin float64) verdict.Change {
 	alpha := laterAlpha
 	if len(c.scores) <= confirmPairs {
 		alpha = firstAlpha
@@ -89,30 +90,30 @@ func (s *search) judge(c *comparison, floor, margin float64) regression.Verdict 
 	case len(c.scores) == 0:
 		return ""
 	case significant && c.center > 0:
-		return regression.Regress
+		return verdict.Regress
 	case significant:
-		return regression.Improve
+		return verdict.Improve
 	case c.within(margin) && !c.exceeds(floor):
-		return regression.Equivalent
+		return verdict.Equivalent
 	case s.exhausted(c):
-		return regression.Inconclusive
+		return verdict.Inconclusive
 	}
 	return ""
 }
 
 // compareEnds measures the ends of the whole path, by which it sets the scale, the jitter and the smallest step.
-func (s *search) compareEnds() (regression.Verdict, error) {
+func (s *search) compareEnds() (verdict.Change, error) {
 	s.step = math.Log1p(s.Threshold) / 2
 	if s.Counter {
 		base, head, err := s.measure(s.whole, 0)
 		if err != nil {
-			return regression.Inconclusive, err
+			return verdict.Inconclusive, err
 		}
 		if s.scale.level = base; base <= 0 {
 			s.scale.level = max(head, smallestValue)
 		}
 		if err := s.extend(s.whole); err != nil {
-			return regression.Inconclusive, err
+			return verdict.Inconclusive, err
 		}
 		s.fitToJitter()
 	}
@@ -121,7 +122,7 @@ func (s *search) compareEnds() (regression.Verdict, error) {
 			return verdict, nil
 		}
 		if err := s.extend(s.whole); err != nil {
-			return regression.Inconclusive, err
+			return verdict.Inconclusive, err
 		}
 	}
 }

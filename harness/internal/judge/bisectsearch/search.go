@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // A span is a range of commits whose ends can be measured.
@@ -73,8 +74,8 @@ func newSearch(lab Lab, o Options) *search {
 
 // result runs the search, and sums up what it has found.
 func (s *search) result(path []string) (*Result, error) {
-	verdict, err := s.run(path)
-	r := &Result{Verdict: verdict, Whole: s.change(&span{path: path}, s.whole, ""), Steps: s.steps, Left: s.left, Complete: err == nil}
+	judged, err := s.run(path)
+	r := &Result{Verdict: judged, Whole: s.change(&span{path: path}, s.whole, ""), Steps: s.steps, Left: s.left, Complete: err == nil}
 	for _, x := range s.open {
 		why := NotSearched
 		if x.stage == regression.Confirming {
@@ -87,7 +88,7 @@ func (s *search) result(path []string) (*Result, error) {
 	for _, list := range [][]Change{r.Steps, r.Left} {
 		slices.SortStableFunc(list, func(a, b Change) int { return cmp.Compare(b.score, a.score) })
 	}
-	if verdict == regression.Regress {
+	if judged == verdict.Regress {
 		r.Unexplained = 1
 		for _, step := range r.Steps {
 			r.Unexplained -= step.Share
@@ -97,22 +98,22 @@ func (s *search) result(path []string) (*Result, error) {
 }
 
 // run returns the verdict on the ends, and searches between them if it is a regression.
-func (s *search) run(path []string) (regression.Verdict, error) {
+func (s *search) run(path []string) (verdict.Change, error) {
 	for _, end := range []string{path[0], path[len(path)-1]} {
 		fingerprint, err := s.lab.Build(end)
 		if err != nil {
-			return regression.Inconclusive, err
+			return verdict.Inconclusive, err
 		}
 		s.fingerprints[end] = fingerprint
 	}
 	all := s.newSpan(path, nil, 0)
 	if all == nil {
-		return regression.Equivalent, nil
+		return verdict.Equivalent, nil
 	}
 	s.whole = all.comparison
-	verdict, err := s.compareEnds()
-	if err != nil || verdict != regression.Regress {
-		return verdict, err
+	judged, err := s.compareEnds()
+	if err != nil || judged != verdict.Regress {
+		return judged, err
 	}
 	s.open = []*span{all}
 	for len(s.open) > 0 && (s.MaxCulprits == 0 || s.culprits < s.MaxCulprits) {
@@ -122,13 +123,13 @@ func (s *search) run(path []string) (regression.Verdict, error) {
 		if errors.As(err, &unusable) {
 			s.left, done = append(s.left, s.change(x, x.comparison, unusable.Why)), true
 		} else if err != nil {
-			return verdict, err
+			return judged, err
 		}
 		if done {
 			s.open = slices.DeleteFunc(s.open, func(y *span) bool { return y == x })
 		}
 	}
-	return verdict, nil
+	return judged, nil
 }
 
 // byUrgency orders spans: those without measurements, those that are worse, those that are better; large changes first.

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 func mustSearch(t *testing.T, l Lab, path []string, o Options) *Result {
@@ -52,7 +53,7 @@ func TestRateIsWorseWhenItFalls(t *testing.T) {
 	r := mustSearch(t, l, path, Options{Threshold: 0.05, HigherIsBetter: true})
 	require.Equal(t, []string{"c7"}, names(r.Steps, true))
 	require.InDelta(t, -0.2, float64(r.Steps[0].Effect), 1e-9)
-	require.Equal(t, regression.Improve, mustSearch(t, l, path, times).Verdict)
+	require.Equal(t, verdict.Improve, mustSearch(t, l, path, times).Verdict)
 }
 
 func TestImprovementHidesNoRegression(t *testing.T) {

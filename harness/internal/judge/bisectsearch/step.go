@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // examineStep handles a span that cannot be halved. It opens the branches that are merged in it and differ, and suspects
@@ -81,12 +82,12 @@ func (s *search) suspect(x *span, own float64) {
 // confirm adds fresh pairs to a suspect, or records it as a step if they show the expected change. It reports whether the
 // suspect is judged. One that needs many pairs waits for larger changes, like any span.
 func (s *search) confirm(x *span) (done bool, err error) {
-	switch verdict := s.judge(x.comparison, s.step, x.margin); {
-	case verdict == "":
+	switch judged := s.judge(x.comparison, s.step, x.margin); {
+	case judged == "":
 		return false, s.extend(x.comparison)
-	case verdict == regression.Inconclusive && x.center > s.step:
+	case judged == verdict.Inconclusive && x.center > s.step:
 		s.left = append(s.left, s.change(x, x.comparison, Undecided))
-	case verdict == regression.Regress && x.expected > 0, verdict == regression.Improve && x.expected < 0:
+	case judged == verdict.Regress && x.expected > 0, judged == verdict.Improve && x.expected < 0:
 		step := s.change(x, x.comparison, "")
 		if ends := [2]string{x.base, x.head}; s.Found != nil && !s.reported[ends] {
 			s.reported[ends] = true

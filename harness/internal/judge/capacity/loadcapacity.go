@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -35,10 +36,10 @@ func loadCapacities(rows []*results.Row, skips []results.Skip, p99 time.Duration
 		switch state := judgeLoad(row, countOverloads(row, skips), p99); {
 		case last[0].Value == "max":
 			broke[i] = append(broke[i], row.Median("ops/s"))
-		case state == slo.Undecided || state == slo.Missed && err != nil:
-		case state == slo.Missed && last[0].Name == "rate":
+		case state == verdict.Undecided || state == verdict.Miss && err != nil:
+		case state == verdict.Miss && last[0].Name == "rate":
 			broke[i] = append(broke[i], asked)
-		case state == slo.Missed:
+		case state == verdict.Miss:
 			broke[i] = append(broke[i], row.Median("ops/s")) // 0 if it was overloaded
 		case row.Median("ops/s") > list[i].Rate.Median:
 			list[i].Rate = results.Summarize(row.Values("ops/s"))
@@ -63,12 +64,12 @@ func countOverloads(row *results.Row, skips []results.Skip) (n int) {
 }
 
 // judgeLoad says whether the server kept up with the load of a row, in most samples, and within p99 unless that is 0.
-func judgeLoad(row *results.Row, overloads int, p99 time.Duration) slo.State {
+func judgeLoad(row *results.Row, overloads int, p99 time.Duration) verdict.Limit {
 	switch valid := len(row.Samples) - row.Invalid(); {
 	case valid == 0 && overloads == 0:
-		return slo.Undecided
+		return verdict.Undecided
 	case overloads >= valid || row.Median("ops/s") == 0:
-		return slo.Missed
+		return verdict.Miss
 	}
 	s := slo.Summary{
 		FailedShare: row.Median("errors/op"), P50: row.Median("p50-ns"), P90: row.Median("p90-ns"), P99: row.Median("p99-ns"),

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/threshold"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
@@ -57,10 +57,10 @@ type Row struct {
 	Processors int    `json:"processors"`
 	Unit       string `json:"unit"`
 	// Better is "higher" or "lower", "" if unknown.
-	Better  string             `json:"better,omitempty"`
-	Verdict regression.Verdict `json:"verdict"`
-	Old     Side               `json:"old"`
-	New     Side               `json:"new"`
+	Better  string         `json:"better,omitempty"`
+	Verdict verdict.Change `json:"verdict"`
+	Old     Side           `json:"old"`
+	New     Side           `json:"new"`
 	// Effect is the relative change from old to new. It is absent if old is 0.
 	Effect *float64 `json:"effect,omitempty"`
 	// Delta is the effect as benchstat prints it, "~" if it is not significant.
@@ -212,7 +212,7 @@ func (c *Comparison) differentMachines(old, fresh results.Machine) bool {
 func (c *Comparison) collectChanges() {
 	rank := func(r *Row) int {
 		switch {
-		case r.Verdict == regression.Regress:
+		case r.Verdict == verdict.Regress:
 			return 0
 		case r.Doubt:
 			return 1
@@ -242,7 +242,7 @@ func (c *Comparison) WorstFirst() []*Row {
 	for _, r := range c.Rows {
 		switch {
 		case r.isDrawn():
-		case r.Verdict == regression.Equivalent:
+		case r.Verdict == verdict.Equivalent:
 			same = append(same, r)
 		default:
 			list = append(list, r)

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/judge/compare"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -64,33 +64,33 @@ func TestVerdicts(t *testing.T) {
 		old, fresh []float64
 		declared   string
 		thresholds []string
-		want       regression.Verdict
+		want       verdict.Change
 		status     int
 		sentence   string
 	}{
-		{"slower", "ns/op", around(100), around(120), "", nil, regression.Regress, 1, "1 of 1 benchmark regressed"},
-		{"faster", "ns/op", around(100), around(80), "", nil, regression.Improve, 0, "nothing regressed, 1 improved"},
-		{"below the threshold", "ns/op", around(100), around(103), "", nil, regression.Equivalent, 0, "nothing regressed"},
-		{"above a lower threshold", "ns/op", around(100), around(103), "", []string{"2%"}, regression.Regress, 1, "1 of 1 benchmark regressed"},
-		{"below a higher threshold", "ns/op", around(100), around(120), "", []string{"1%,ns/op=30%"}, regression.Equivalent, 0, "nothing regressed"},
-		{"more of a rate", "req/s", around(100), around(120), "", nil, regression.Improve, 0, "nothing regressed, 1 improved"},
-		{"less of a rate", "req/s", around(100), around(80), "", nil, regression.Regress, 1, "1 of 1 benchmark regressed"},
-		{"more of what is better higher", "load", around(100), around(120), higher, nil, regression.Improve, 0, "nothing regressed, 1 improved"},
-		{"more of what is better lower", "load", around(100), around(120), lower, nil, regression.Regress, 1, "1 of 1 benchmark regressed"},
-		{"more of an unknown unit", "load", around(100), around(120), "", nil, regression.Inconclusive, 3, "nothing could be compared, 1 changed in a unit without a known direction"},
-		{"one allocation more", "allocs/op", []float64{2, 2}, []float64{3, 3}, "", nil, regression.Regress, 1, "1 of 1 benchmark regressed"},
-		{"one allocation more in single runs", "allocs/op", []float64{2}, []float64{3}, "", nil, regression.Regress, 1, "1 of 1 benchmark regressed"},
-		{"the first allocation", "allocs/op", []float64{0, 0}, []float64{1, 1}, "", nil, regression.Regress, 1, "1 of 1 benchmark regressed"},
-		{"no allocation any more", "allocs/op", []float64{1, 1}, []float64{0, 0}, "", nil, regression.Improve, 0, "nothing regressed, 1 improved"},
-		{"as many allocations", "allocs/op", []float64{9}, []float64{9}, "", nil, regression.Equivalent, 0, "nothing regressed"},
-		{"a few bytes", "B/op", []float64{131120, 131121}, []float64{131127, 131126}, "", nil, regression.Equivalent, 0, "nothing regressed"},
-		{"many bytes", "B/op", []float64{131120, 131121}, []float64{262240, 262242}, "", nil, regression.Regress, 1, "1 of 1 benchmark regressed"},
-		{"more bytes in single runs", "B/op", []float64{216}, []float64{224}, "", nil, regression.Inconclusive, 3, "1 of 1 benchmark may have regressed: the samples are too few or too noisy to decide"},
-		{"as many bytes in single runs", "B/op", []float64{216}, []float64{216}, "", nil, regression.Equivalent, 0, "nothing regressed"},
-		{"much slower in two runs", "ns/op", []float64{230, 233}, []float64{530, 533}, "", nil, regression.Inconclusive, 3, "1 of 1 benchmark may have regressed: the samples are too few or too noisy to decide"},
-		{"much faster in two runs", "ns/op", []float64{530, 533}, []float64{230, 233}, "", nil, regression.Inconclusive, 3, "ns/op of 1 of 1 benchmark not judged: too few samples"},
-		{"noise", "ns/op", []float64{100, 150, 90, 130, 110, 170, 95, 140}, []float64{105, 155, 92, 128, 115, 160, 99, 150}, "", nil, regression.Inconclusive, 3, "these samples are inconclusive"},
-		{"an exact counter", "load", []float64{8}, []float64{9}, "Unit load better=lower assume=exact\n", nil, regression.Regress, 1, "1 of 1 benchmark regressed"},
+		{"slower", "ns/op", around(100), around(120), "", nil, verdict.Regress, 1, "1 of 1 benchmark regressed"},
+		{"faster", "ns/op", around(100), around(80), "", nil, verdict.Improve, 0, "nothing regressed, 1 improved"},
+		{"below the threshold", "ns/op", around(100), around(103), "", nil, verdict.Equivalent, 0, "nothing regressed"},
+		{"above a lower threshold", "ns/op", around(100), around(103), "", []string{"2%"}, verdict.Regress, 1, "1 of 1 benchmark regressed"},
+		{"below a higher threshold", "ns/op", around(100), around(120), "", []string{"1%,ns/op=30%"}, verdict.Equivalent, 0, "nothing regressed"},
+		{"more of a rate", "req/s", around(100), around(120), "", nil, verdict.Improve, 0, "nothing regressed, 1 improved"},
+		{"less of a rate", "req/s", around(100), around(80), "", nil, verdict.Regress, 1, "1 of 1 benchmark regressed"},
+		{"more of what is better higher", "load", around(100), around(120), higher, nil, verdict.Improve, 0, "nothing regressed, 1 improved"},
+		{"more of what is better lower", "load", around(100), around(120), lower, nil, verdict.Regress, 1, "1 of 1 benchmark regressed"},
+		{"more of an unknown unit", "load", around(100), around(120), "", nil, verdict.Inconclusive, 3, "nothing could be compared, 1 changed in a unit without a known direction"},
+		{"one allocation more", "allocs/op", []float64{2, 2}, []float64{3, 3}, "", nil, verdict.Regress, 1, "1 of 1 benchmark regressed"},
+		{"one allocation more in single runs", "allocs/op", []float64{2}, []float64{3}, "", nil, verdict.Regress, 1, "1 of 1 benchmark regressed"},
+		{"the first allocation", "allocs/op", []float64{0, 0}, []float64{1, 1}, "", nil, verdict.Regress, 1, "1 of 1 benchmark regressed"},
+		{"no allocation any more", "allocs/op", []float64{1, 1}, []float64{0, 0}, "", nil, verdict.Improve, 0, "nothing regressed, 1 improved"},
+		{"as many allocations", "allocs/op", []float64{9}, []float64{9}, "", nil, verdict.Equivalent, 0, "nothing regressed"},
+		{"a few bytes", "B/op", []float64{131120, 131121}, []float64{131127, 131126}, "", nil, verdict.Equivalent, 0, "nothing regressed"},
+		{"many bytes", "B/op", []float64{131120, 131121}, []float64{262240, 262242}, "", nil, verdict.Regress, 1, "1 of 1 benchmark regressed"},
+		{"more bytes in single runs", "B/op", []float64{216}, []float64{224}, "", nil, verdict.Inconclusive, 3, "1 of 1 benchmark may have regressed: the samples are too few or too noisy to decide"},
+		{"as many bytes in single runs", "B/op", []float64{216}, []float64{216}, "", nil, verdict.Equivalent, 0, "nothing regressed"},
+		{"much slower in two runs", "ns/op", []float64{230, 233}, []float64{530, 533}, "", nil, verdict.Inconclusive, 3, "1 of 1 benchmark may have regressed: the samples are too few or too noisy to decide"},
+		{"much faster in two runs", "ns/op", []float64{530, 533}, []float64{230, 233}, "", nil, verdict.Inconclusive, 3, "ns/op of 1 of 1 benchmark not judged: too few samples"},
+		{"noise", "ns/op", []float64{100, 150, 90, 130, 110, 170, 95, 140}, []float64{105, 155, 92, 128, 115, 160, 99, 150}, "", nil, verdict.Inconclusive, 3, "these samples are inconclusive"},
+		{"an exact counter", "load", []float64{8}, []float64{9}, "Unit load better=lower assume=exact\n", nil, verdict.Regress, 1, "1 of 1 benchmark regressed"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := build(t, header+lines(c.unit, c.old...), header+lines(c.unit, c.fresh...)+c.declared, c.thresholds...)
@@ -122,8 +122,8 @@ func TestFilesWithoutCommonBenchmarks(t *testing.T) {
 	r = build(t, old, header+lines("ns/op", 1)+"BenchmarkNew-8 1 1 ns/op\n")
 	require.Equal(t, []string{"example.com/codec New-8"}, r.OnlyNew)
 	r = build(t, header+lines("ns/op", around(100)...)+lines("allocs/op", 2), strings.Replace(header, "Some", "Another", 1)+lines("ns/op", around(200)...)+lines("allocs/op", 3))
-	require.Equal(t, regression.Inconclusive, r.Rows[0].Verdict, "times of two machines")
-	require.Equal(t, regression.Regress, r.Rows[1].Verdict, "counters do not depend on the machine")
+	require.Equal(t, verdict.Inconclusive, r.Rows[0].Verdict, "times of two machines")
+	require.Equal(t, verdict.Regress, r.Rows[1].Verdict, "counters do not depend on the machine")
 	require.Contains(t, r.Notices[0], "The files come from different machines")
 	for _, text := range []string{"10", "x%", "-1%", "ns/op=", "NaN%"} {
 		_, err := try(old, old, text)
@@ -258,7 +258,7 @@ func TestTiesAreNoRegression(t *testing.T) {
 		return header + strings.Repeat(lines("req/s", 120), high) + strings.Repeat(lines("req/s", 100), low)
 	}
 	r := build(t, sample(16, 4), sample(2, 3)).Rows[0]
-	require.Equal(t, regression.Inconclusive, r.Verdict)
+	require.Equal(t, verdict.Inconclusive, r.Verdict)
 	require.InDelta(t, 0.226, r.P, 0.001)
 }
 

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/threshold"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -68,7 +68,7 @@ func (j *comparer) compareBenchmark(was, is *results.TableRow) (rows []*Row) {
 			j.batches.explain(r, *b.ratio, was, is, f.better)
 		}
 		if j.otherMachine && !isAllocationUnit(r.Unit) && !f.exact {
-			r.Verdict, r.Doubt, r.Changed, r.Note, r.NotJudged = regression.Inconclusive, false, false, otherMachine, otherMachine
+			r.Verdict, r.Doubt, r.Changed, r.Note, r.NotJudged = verdict.Inconclusive, false, false, otherMachine, otherMachine
 		}
 		rows = append(rows, r)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/mannwhitney"
 	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // minOperations is the minimum number of operations of a single run for a comparison of allocations: the runtime
@@ -71,20 +71,20 @@ func (r *Row) judge(before, after samples, exact bool, better int, alpha float64
 	significant := test.P <= alpha || isConclusive(r.Unit, before, after)
 	switch large := math.Abs(r.logRatio()) > math.Log1p(r.Threshold); {
 	case r.Old.Median == r.New.Median && (significant || exact):
-		r.Verdict = regression.Equivalent
+		r.Verdict = verdict.Equivalent
 	case significant && !large:
-		r.Verdict = regression.Equivalent
+		r.Verdict = verdict.Equivalent
 	case significant && better == 0:
-		r.Verdict, r.Changed = regression.Inconclusive, true
+		r.Verdict, r.Changed = verdict.Inconclusive, true
 		r.Note = fmt.Sprintf("changed in an unknown direction: a line \"Unit %s better=higher\" or better=lower in a file sets the direction", r.Unit)
 	case significant && (r.New.Median > r.Old.Median) == (better > 0):
-		r.Verdict = regression.Improve
+		r.Verdict = verdict.Improve
 	case significant:
-		r.Verdict = regression.Regress
+		r.Verdict = verdict.Regress
 	case r.isWithinThreshold():
-		r.Verdict = regression.Equivalent
+		r.Verdict = verdict.Equivalent
 	default:
-		r.Verdict = regression.Inconclusive
+		r.Verdict = verdict.Inconclusive
 		worse := better != 0 && large && (r.New.Median > r.Old.Median) == (better < 0)
 		r.Doubt = worse && math.Abs(r.logRatio()) > math.Log1p(suspectChange)
 		if need := samplesNeeded(alpha); min(r.Old.Samples, r.New.Samples) < need {

@@ -10,7 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/paired"
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
 	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
@@ -93,12 +93,12 @@ func (b loadBatches) explain(r *Row, e statistics.Estimate, was, is *results.Tab
 	r.Doubt = r.Doubt && (slices.Min(fresh) > slices.Max(old) || slices.Max(fresh) < slices.Min(old))
 	switch {
 	case before == 0 && after == 0:
-		r.Verdict, r.Note = regression.Equivalent, ""
-	case r.Verdict != regression.Regress && -float64(better)*paired.LogRatio(before, after, resolution) > math.Log(suspectFactor(r, after-before)):
-		r.Verdict, r.Doubt = regression.Inconclusive, true
+		r.Verdict, r.Note = verdict.Equivalent, ""
+	case r.Verdict != verdict.Regress && -float64(better)*paired.LogRatio(before, after, resolution) > math.Log(suspectFactor(r, after-before)):
+		r.Verdict, r.Doubt = verdict.Inconclusive, true
 		r.Old.Median, r.New.Median, r.Effect = before, after, effect(before, after) // most batches may not show it
 		r.Note = "the values are those over the whole run, and its batches do not prove the change: use a longer --for"
-	case (r.Verdict == regression.Regress || r.Verdict == regression.Improve) && r.Old.Median > 0 && r.New.Median > 0:
+	case (r.Verdict == verdict.Regress || r.Verdict == verdict.Improve) && r.Old.Median > 0 && r.New.Median > 0:
 		r.Note = fmt.Sprintf("%s to %s, by the variation within these two runs", paired.FormatChange(math.Expm1(e.Low)), paired.FormatChange(math.Expm1(e.High)))
 	}
 }

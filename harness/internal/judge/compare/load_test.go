@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 )
@@ -106,12 +106,12 @@ func TestTwoRunsOfALoad(t *testing.T) {
 	c = build(t, same, strings.Replace(same, " 0 errors/op", " 0.05 errors/op", 1))
 	require.Equal(t, 3, c.Status, "one burst of errors")
 	require.Equal(t, []string{"errors/op", "true"}, []string{c.Changes[0].Unit, fmt.Sprint(c.Changes[0].Doubt)})
-	require.Equal(t, regression.Equivalent, build(t, same, run(1)).Rows[4].Verdict, "no errors in either")
+	require.Equal(t, verdict.Equivalent, build(t, same, run(1)).Rows[4].Verdict, "no errors in either")
 
 	invalid := func(why string) string {
 		return fmt.Sprintf("pkg: %s\n%s 500 20 ops/s 1 invalid 0 errors/op\n# skipped %[2]s: %s\n", benchtext.LoadPackage, loadName, why)
 	}
 	require.Equal(t, 1, build(t, same, invalid("overloaded: 9 of 90 were waiting")).Status)
-	require.Equal(t, regression.Improve, build(t, invalid("overloaded: 9 of 90 were waiting"), same).Rows[0].Verdict)
+	require.Equal(t, verdict.Improve, build(t, invalid("overloaded: 9 of 90 were waiting"), same).Rows[0].Verdict)
 	require.Equal(t, 3, build(t, same, invalid("cut short after 2s")).Status)
 }

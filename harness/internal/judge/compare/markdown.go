@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -14,7 +14,7 @@ import (
 const maxMarkdown = 60 << 10
 
 // verdictSigns precede the verdicts.
-var verdictSigns = map[regression.Verdict]string{regression.Regress: "❌", regression.Improve: "🚀", regression.Equivalent: "✅", regression.Inconclusive: "❔"}
+var verdictSigns = map[verdict.Change]string{verdict.Regress: "❌", verdict.Improve: "🚀", verdict.Equivalent: "✅", verdict.Inconclusive: "❔"}
 
 // WriteMarkdown writes the comparison for a pull request: changed rows, and the others collapsed.
 func (c *Comparison) WriteMarkdown(w io.Writer) error {
@@ -99,9 +99,9 @@ func (r *Row) Change() string {
 	switch {
 	case r.Delta != "~" && r.Delta != "?":
 		return r.Delta
-	case r.Effect == nil && r.Verdict != regression.Inconclusive:
+	case r.Effect == nil && r.Verdict != verdict.Inconclusive:
 		return "from 0"
-	case r.Verdict == regression.Regress || r.Verdict == regression.Improve || r.Changed:
+	case r.Verdict == verdict.Regress || r.Verdict == verdict.Improve || r.Changed:
 		return fmt.Sprintf("%+.2f%%", 100**r.Effect) // a counter that needs no statistics
 	case r.Doubt && r.Effect != nil:
 		return fmt.Sprintf("%+.2f%%?", 100**r.Effect)

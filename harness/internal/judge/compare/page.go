@@ -14,7 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/base/unitname"
 	"github.com/phantomdb/phantomdb/harness/internal/command/report"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // maxPageBenchmarks bounds the benchmarks on the page. The JSON form has all of them.
@@ -148,7 +148,7 @@ func (v *pageView) Samples() string {
 
 // isDrawn reports whether the page draws the change of a row.
 func (r *Row) isDrawn() bool {
-	return r.Verdict == regression.Regress || r.Verdict == regression.Improve || r.Doubt || r.Changed
+	return r.Verdict == verdict.Regress || r.Verdict == verdict.Improve || r.Doubt || r.Changed
 }
 
 // Moved reports whether the page draws the change of the row. It exports isDrawn for the template.
@@ -157,9 +157,9 @@ func (r *Row) Moved() bool { return r.isDrawn() }
 // Class returns the CSS class of a row.
 func (r *Row) Class() string {
 	switch {
-	case r.Verdict == regression.Regress:
+	case r.Verdict == verdict.Regress:
 		return "v-miss"
-	case r.Verdict == regression.Improve:
+	case r.Verdict == verdict.Improve:
 		return "v-pass"
 	case r.Doubt, r.Changed:
 		return "v-missing"

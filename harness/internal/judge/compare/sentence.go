@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/threshold"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
@@ -30,8 +30,8 @@ func (c *Comparison) countBenchmarks(is func(*Row) bool) int {
 func (c *Comparison) summarize(failOn threshold.FailOn, incomplete bool) {
 	asked := func(r *Row) bool { return r.Better != "" && (r.counter || failOn != threshold.FailOnCounters) }
 	count := func(is func(*Row) bool) int { return c.countBenchmarks(func(r *Row) bool { return asked(r) && is(r) }) }
-	regresses := func(r *Row) bool { return r.Verdict == regression.Regress }
-	hasVerdict := func(r *Row) bool { return r.Verdict != regression.Inconclusive }
+	regresses := func(r *Row) bool { return r.Verdict == verdict.Regress }
+	hasVerdict := func(r *Row) bool { return r.Verdict != verdict.Inconclusive }
 	regressed, doubtful, open := count(regresses), count(func(r *Row) bool { return r.Doubt }), count(func(r *Row) bool { return !hasVerdict(r) })
 	times, judgedTimes := count(func(r *Row) bool { return !r.counter }), count(func(r *Row) bool { return !r.counter && hasVerdict(r) })
 	first := slices.IndexFunc(c.Rows, func(r *Row) bool { return asked(r) && r.NotJudged != "" })
@@ -67,7 +67,7 @@ func (c *Comparison) summarize(failOn threshold.FailOn, incomplete bool) {
 		text  string
 	}{
 		{c.countBenchmarks(func(r *Row) bool { return !asked(r) && regresses(r) }), "slower, which only warns"},
-		{c.countBenchmarks(func(r *Row) bool { return r.Verdict == regression.Improve }), "improved"},
+		{c.countBenchmarks(func(r *Row) bool { return r.Verdict == verdict.Improve }), "improved"},
 		{c.countBenchmarks(func(r *Row) bool { return r.Changed }), "changed in a unit without a known direction"},
 	} {
 		if clause.count > 0 {

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/judge/compare"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/threshold"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -61,7 +61,7 @@ func TestVerdictNeverContradictsTheRows(t *testing.T) {
 		has := func(is func(*compare.Row) bool) bool {
 			return slices.ContainsFunc(c.Rows, func(r *compare.Row) bool { return (failOn == threshold.FailOnAll || r.Unit == "allocs/op") && is(r) })
 		}
-		regressed := has(func(r *compare.Row) bool { return r.Verdict == regression.Regress })
+		regressed := has(func(r *compare.Row) bool { return r.Verdict == verdict.Regress })
 		require.Equal(t, regressed, c.Status == 1, c.Sentence)
 		require.Equal(t, regressed, regexp.MustCompile(`^\d+ of \d+ benchmarks? regressed`).MatchString(c.Sentence), c.Sentence)
 		if c.Status == 0 {
@@ -72,7 +72,7 @@ func TestVerdictNeverContradictsTheRows(t *testing.T) {
 		}
 		if strings.HasPrefix(c.Sentence, "nothing regressed") || strings.HasPrefix(c.Sentence, "no counter regressed") {
 			require.Zero(t, c.Status, c.Sentence)
-			require.False(t, has(func(r *compare.Row) bool { return r.Verdict == regression.Inconclusive }), c.Sentence)
+			require.False(t, has(func(r *compare.Row) bool { return r.Verdict == verdict.Inconclusive }), c.Sentence)
 		}
 		seen[c.Status] = true
 	}

@@ -3,9 +3,8 @@ package history
 import (
 	"math"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
-
 	"github.com/phantomdb/phantomdb/harness/internal/base/mannwhitney"
+	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
 )
 
 // minRankZ is the smallest z-score of a rank test for two levels to differ. Equal levels exceed it in one of a

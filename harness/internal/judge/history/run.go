@@ -12,9 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
-
 	"github.com/phantomdb/phantomdb/harness/artifact"
+	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
 )
 
 // Schema is the version of the store's files. It rises when the meaning of a field changes.

@@ -9,9 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
-
 	"github.com/phantomdb/phantomdb/harness/artifact"
+	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
 	"github.com/phantomdb/phantomdb/harness/internal/base/unitname"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"

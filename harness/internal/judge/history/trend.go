@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
-
 	"github.com/phantomdb/phantomdb/harness/internal/base/unitname"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"

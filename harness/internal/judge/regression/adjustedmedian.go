@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
-
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 

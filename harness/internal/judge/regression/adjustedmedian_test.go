@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // agree requires that the levels of a row differ by its effect.
@@ -40,7 +42,7 @@ func TestLevelsOfConfirmedRows(t *testing.T) {
 		return list
 	}
 	r := Judge([]Series{{Screen: pairs(12, 100, 1.5), Confirm: pairs(24, 200, 1.2)}})[0]
-	require.Equal(t, Regress, r.Verdict)
+	require.Equal(t, verdict.Regress, r.Verdict)
 	agree(t, r)
 	require.InDelta(t, 200, r.Base, 10)
 }
@@ -66,6 +68,6 @@ func TestLevelsOfVaryingExactCounters(t *testing.T) {
 		s.Screen = append(s.Screen, Pair{Values{"exact-msgs/op": float64(8 + i%2)}, Values{"exact-msgs/op": float64(8 + (i+1)%2)}})
 	}
 	r := Judge([]Series{s})[0]
-	require.Equal(t, Unstable, r.Verdict)
+	require.Equal(t, verdict.Unstable, r.Verdict)
 	agree(t, r)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // A retest is a flagged row with the ratios of its new pairs.
@@ -31,7 +32,7 @@ func confirm(list []*retest, rows int) {
 		r.setEstimate(e)
 		switch {
 		case sure && e.Center*r.screenedEffect < 0:
-			r.Verdict, r.Note = Unstable, "the confirmation pairs show the opposite effect"
+			r.Verdict, r.Note = verdict.Unstable, "the confirmation pairs show the opposite effect"
 			r.Unconfirmed = e.Center*r.unit.worseSign() > r.logFloor()
 		case sure && math.Abs(e.Center) > r.logFloor():
 			r.Verdict, r.Confirmed = r.direction(e.Center), true
@@ -48,16 +49,16 @@ func confirm(list []*retest, rows int) {
 func (r *Row) rejectUnconfirmed(e Estimate, rows int) {
 	worst := min(e.Low*r.unit.worseSign(), e.High*r.unit.worseSign())
 	switch {
-	case r.Verdict == Equivalent || r.Verdict == Invalid:
+	case r.Verdict == verdict.Equivalent || r.Verdict == verdict.Invalid:
 	case !canConfirm(e.N, rows):
 		sample := "pair"
 		if e.N < r.Pairs {
 			sample = "layout"
 		}
 		r.Unconfirmed = r.Worse() > 0 || worst > r.logFloor()
-		r.Verdict, r.Note = Inconclusive, fmt.Sprintf("it takes more than %s to confirm one of %s", textfmt.Plural(e.N, sample), textfmt.Plural(rows, "row"))
+		r.Verdict, r.Note = verdict.Inconclusive, fmt.Sprintf("it takes more than %s to confirm one of %s", textfmt.Plural(e.N, sample), textfmt.Plural(rows, "row"))
 	case worst > r.logFloor():
-		r.Verdict, r.Unconfirmed, r.Note = Inconclusive, true, "worse again, but not significantly: more pairs would decide"
+		r.Verdict, r.Unconfirmed, r.Note = verdict.Inconclusive, true, "worse again, but not significantly: more pairs would decide"
 	}
 }
 

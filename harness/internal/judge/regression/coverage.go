@@ -5,8 +5,8 @@ import (
 	"math"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
-
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // WholePackage is the benchmark of a row that stands for a package whose benchmarks could not be listed.
@@ -52,7 +52,7 @@ func CoverageOf(rows []*Row) Coverage {
 			count(&c.Benchmarks, r)
 		}
 		switch {
-		case r.Accepted != "" || r.Unconfirmed || r.Verdict != Inconclusive && r.Verdict != Unstable:
+		case r.Accepted != "" || r.Unconfirmed || r.Verdict != verdict.Inconclusive && r.Verdict != verdict.Unstable:
 		case r.Class == CPU: // the status says if it matters
 		case r.Benchmark == WholePackage:
 			count(&c.PackagesLeftOut, r)
@@ -97,14 +97,14 @@ func (c *Coverage) Gaps() (list []string) {
 func (r *Row) judgeFewPairs(d []float64, why string) {
 	center := statistics.Median(d)
 	r.setEstimate(Estimate{Center: center, Low: math.Inf(-1), High: math.Inf(1), P: 1})
-	r.Verdict, r.Detectable, r.screenedEffect = Inconclusive, Share(math.Inf(1)), center
+	r.Verdict, r.Detectable, r.screenedEffect = verdict.Inconclusive, Share(math.Inf(1)), center
 	switch {
 	case !r.Class.IsCount():
 		r.LeftOut, r.Note = true, why
 	case r.exceedsFloor(center):
 		r.Unconfirmed, r.Note = center*r.unit.worseSign() > 0, why
 	default:
-		r.Verdict, r.Detectable = Equivalent, r.Floor
+		r.Verdict, r.Detectable = verdict.Equivalent, r.Floor
 	}
 }
 

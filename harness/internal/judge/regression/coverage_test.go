@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // verdictsByUnit judges a series.
@@ -20,10 +22,10 @@ func TestOnePairJudgesOnlyCounters(t *testing.T) {
 	s := Series{LeftOut: "no time", Screen: []Pair{{Values{"ns/op": 10, "allocs/op": 2, "B/op": 64}, Values{"ns/op": 10, "allocs/op": 2, "B/op": 80}}}}
 	rows := verdictsByUnit(s)
 	require.True(t, rows["ns/op"].LeftOut)
-	require.Equal(t, Equivalent, rows["allocs/op"].Verdict)
+	require.Equal(t, verdict.Equivalent, rows["allocs/op"].Verdict)
 	require.True(t, rows["B/op"].Unconfirmed, "one pair cannot tell a difference from noise")
 	s.Screen = slices.Repeat(s.Screen, 3)
-	require.Equal(t, Regress, verdictsByUnit(s)["B/op"].Verdict)
+	require.Equal(t, verdict.Regress, verdictsByUnit(s)["B/op"].Verdict)
 }
 
 // A unit that cannot show a change must not replace one that can.
@@ -35,7 +37,7 @@ func TestNoUnitHidesAnother(t *testing.T) {
 	} {
 		pairs := slices.Repeat([]Pair{p}, 12)
 		r := verdictsByUnit(Series{Screen: pairs, Confirm: pairs})["ns/op"]
-		require.True(t, r != nil && r.Verdict == Regress, name)
+		require.True(t, r != nil && r.Verdict == verdict.Regress, name)
 	}
 }
 
@@ -47,7 +49,7 @@ func TestRegressionInTheConfirmationAloneDoesNotPass(t *testing.T) {
 }
 
 func TestThresholdOfAnExactCounter(t *testing.T) {
-	for head, want := range map[float64]Verdict{11: Equivalent, 12: Regress} {
+	for head, want := range map[float64]verdict.Change{11: verdict.Equivalent, 12: verdict.Regress} {
 		s := Series{Floors: map[string]float64{"exact-msgs/op": 0.1}, Screen: []Pair{{Values{"exact-msgs/op": 10}, Values{"exact-msgs/op": head}}}}
 		require.Equal(t, want, verdictsByUnit(s)["exact-msgs/op"].Verdict)
 	}

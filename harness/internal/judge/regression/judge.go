@@ -6,27 +6,7 @@ import (
 	"slices"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
-)
-
-// A Verdict is the result for one quantity of one benchmark.
-type Verdict string
-
-// The verdicts, as they are printed.
-const (
-	Regress Verdict = "regress"
-	Improve Verdict = "improve"
-	// Equivalent means that the effect is significantly below the unit's threshold.
-	Equivalent Verdict = "equivalent"
-	// Inconclusive means that the effect may be above or below the threshold: more pairs would decide.
-	Inconclusive Verdict = "inconclusive"
-	// Unstable means that even four times as many pairs would not decide: the benchmark must become
-	// longer or less noisy.
-	Unstable Verdict = "unstable"
-	// Invalid means that there are not enough valid pairs.
-	Invalid Verdict = "invalid"
-	// New and Gone mean that only one side has the benchmark.
-	New  Verdict = "new"
-	Gone Verdict = "gone"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // Values are the measurements of one run, by unit.
@@ -48,7 +28,7 @@ type Series struct {
 	Same bool
 	// Verdict is New, Gone or Invalid if there is a reason for the lack of pairs, and Note is the
 	// reason.
-	Verdict Verdict
+	Verdict verdict.Change
 	Note    string
 	// LeftOut says why the benchmark has too few pairs for its times, or none. One pair is enough
 	// for counters that do not differ.
@@ -66,11 +46,11 @@ type Series struct {
 
 // A Row is the result for one quantity.
 type Row struct {
-	Package   string  `json:"package"`
-	Benchmark string  `json:"benchmark"`
-	Unit      string  `json:"unit,omitempty"` // "" if the verdict is on all of the benchmark
-	Class     Class   `json:"class,omitempty"`
-	Verdict   Verdict `json:"verdict"`
+	Package   string         `json:"package"`
+	Benchmark string         `json:"benchmark"`
+	Unit      string         `json:"unit,omitempty"` // "" if the verdict is on all of the benchmark
+	Class     Class          `json:"class,omitempty"`
+	Verdict   verdict.Change `json:"verdict"`
 	// Base and Head are the values of a typical pair. They differ by Effect.
 	Base float64 `json:"base"`
 	Head float64 `json:"head"`
@@ -138,7 +118,7 @@ func Judge(list []Series) []*Row {
 			switch {
 			case !r.flagged || r.Class == Exact || r.Confirmed:
 			case len(s.Confirm) == 0:
-				r.Verdict, r.Unconfirmed, r.Note = Inconclusive, r.Worse() > 0, "may differ, and there was no time to measure it again"
+				r.Verdict, r.Unconfirmed, r.Note = verdict.Inconclusive, r.Worse() > 0, "may differ, and there was no time to measure it again"
 			default:
 				x := &retest{row: r, ratios: s.logRatios(r.unit, Confirming)}
 				r.Base, r.Head = r.unit.adjustedMedians(s.Confirm, signedRankEstimate(x.ratios).Center)
@@ -178,15 +158,15 @@ func (s *Series) screen() []*Row {
 	whole := &Row{Package: s.Package, Benchmark: s.Benchmark, Verdict: s.Verdict, Note: s.Note}
 	switch {
 	case s.Same:
-		whole.Verdict, whole.Note = Equivalent, "the same binary on both sides"
+		whole.Verdict, whole.Note = verdict.Equivalent, "the same binary on both sides"
 		return []*Row{whole}
 	case s.Verdict != "":
 		return []*Row{whole}
 	case len(s.Screen) == 0 && s.LeftOut != "":
-		whole.Verdict, whole.LeftOut, whole.Note = Inconclusive, true, s.LeftOut
+		whole.Verdict, whole.LeftOut, whole.Note = verdict.Inconclusive, true, s.LeftOut
 		return []*Row{whole}
 	case len(s.Screen) == 0:
-		whole.Verdict, whole.Note = Invalid, "no pairs"
+		whole.Verdict, whole.Note = verdict.Invalid, "no pairs"
 		return []*Row{whole}
 	}
 	var rows []*Row
@@ -194,7 +174,7 @@ func (s *Series) screen() []*Row {
 		rows = append(rows, s.judgeUnit(u))
 	}
 	if len(rows) == 0 {
-		whole.Verdict, whole.Note = Invalid, "no unit that the gate judges"
+		whole.Verdict, whole.Note = verdict.Invalid, "no unit that the gate judges"
 		rows = append(rows, whole)
 	}
 	return rows
@@ -219,10 +199,10 @@ func (s *Series) judgeUnit(u unit) *Row {
 	}
 	switch {
 	case !s.hasUnit(u.name, base):
-		r.Verdict = New
+		r.Verdict = verdict.New
 		return r
 	case !s.hasUnit(u.name, head):
-		r.Verdict = Gone
+		r.Verdict = verdict.Gone
 		return r
 	}
 	d := s.logRatios(u, Screening)
@@ -270,7 +250,7 @@ func (s *Series) hasConstantCount(u unit) bool {
 func (r *Row) judgeConstantCount(ratio float64) {
 	r.setEstimate(Estimate{Center: ratio, Low: ratio, High: ratio, P: 1})
 	r.Detectable, r.steady = r.Floor, true
-	if r.Verdict = Equivalent; r.exceedsFloor(ratio) {
+	if r.Verdict = verdict.Equivalent; r.exceedsFloor(ratio) {
 		r.P, r.flagged, r.Confirmed, r.screenedEffect = 0, true, true, ratio
 		r.Verdict = r.direction(ratio)
 	}
@@ -316,13 +296,13 @@ func (r *Row) setEstimate(e Estimate) {
 func (r *Row) setUnflaggedVerdict(e Estimate) {
 	switch floor := r.logFloor(); {
 	case e.N < MinPairs:
-		r.Verdict, r.Note = Invalid, fmt.Sprintf("%s with both sides: expected at least %d", textfmt.Plural(e.N, "pair"), MinPairs)
+		r.Verdict, r.Note = verdict.Invalid, fmt.Sprintf("%s with both sides: expected at least %d", textfmt.Plural(e.N, "pair"), MinPairs)
 	case -floor <= e.Low && e.High <= floor:
-		r.Verdict = Equivalent
+		r.Verdict = verdict.Equivalent
 	case e.halfWidth() > 2*floor:
-		r.Verdict = Unstable // four times the pairs make the interval half as wide
+		r.Verdict = verdict.Unstable // four times the pairs make the interval half as wide
 	default:
-		r.Verdict = Inconclusive
+		r.Verdict = verdict.Inconclusive
 	}
 }
 
@@ -339,16 +319,16 @@ func (r *Row) judgeExactCounter(d []float64, pairs []Pair) {
 		}
 	}
 	if !steady {
-		r.Verdict, r.Unconfirmed, r.Note = Unstable, true, "deviates from run to run, which an exact counter must not"
+		r.Verdict, r.Unconfirmed, r.Note = verdict.Unstable, true, "deviates from run to run, which an exact counter must not"
 		r.Effect = shareOf(r.unit.logRatio(r.Base, r.Head))
 		r.Low, r.High = shareOf(slices.Min(d)), shareOf(slices.Max(d))
 		if gap > 0 && r.exceedsFloor(r.unit.logRatio(r.Base, r.Head)) {
-			r.Verdict, r.Unconfirmed, r.Confirmed, r.flagged, r.P = Regress, false, true, true, 0
+			r.Verdict, r.Unconfirmed, r.Confirmed, r.flagged, r.P = verdict.Regress, false, true, true, 0
 		}
 		return
 	}
 	if !r.exceedsFloor(d[0]) {
-		r.Verdict = Equivalent
+		r.Verdict = verdict.Equivalent
 		return
 	}
 	r.P, r.flagged, r.Confirmed = 0, true, true
@@ -356,9 +336,9 @@ func (r *Row) judgeExactCounter(d []float64, pairs []Pair) {
 }
 
 // direction returns Regress if a log ratio is in the unit's worse direction, and Improve otherwise.
-func (r *Row) direction(effect float64) Verdict {
+func (r *Row) direction(effect float64) verdict.Change {
 	if effect*r.unit.worseSign() > 0 {
-		return Regress
+		return verdict.Regress
 	}
-	return Improve
+	return verdict.Improve
 }

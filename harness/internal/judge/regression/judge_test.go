@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -78,7 +79,7 @@ func gates(m machine, trials int, effect float64) (failed int, caught float64) {
 		}
 		bad := false
 		for i, r := range Judge(list) {
-			if r.Verdict != Regress {
+			if r.Verdict != verdict.Regress {
 				continue
 			}
 			if bad = true; i < 2 { // without the tail, whose floor is higher
@@ -137,55 +138,55 @@ func one(t *testing.T, s Series) *Row {
 func TestVerdicts(t *testing.T) {
 	same := steps(12, 100, 0)
 	r := one(t, series("ns/op", same, steps(12, 101, 0.001)))
-	require.Equal(t, Equivalent, r.Verdict)
+	require.Equal(t, verdict.Equivalent, r.Verdict)
 	require.InDelta(t, 0.015, float64(r.Effect), 0.002)
 
 	slower := series("ns/op", same, steps(12, 110, 0.001))
 	r = one(t, slower)
-	require.Equal(t, Inconclusive, r.Verdict, "a flag alone is no regression")
+	require.Equal(t, verdict.Inconclusive, r.Verdict, "a flag alone is no regression")
 	require.True(t, r.NeedsConfirmation())
 	slower.Confirm = series("ns/op", steps(24, 100, 0), steps(24, 109, 0.001)).Screen
 	r = one(t, slower)
-	require.Equal(t, Regress, r.Verdict)
+	require.Equal(t, verdict.Regress, r.Verdict)
 	require.True(t, r.Confirmed)
 	require.Equal(t, 24, r.Pairs, "the pairs that flagged it do not count")
 	slower.Confirm = series("ns/op", steps(24, 100, 0), steps(24, 100.2, 0)).Screen
-	require.Equal(t, Equivalent, one(t, slower).Verdict, "it was chance")
+	require.Equal(t, verdict.Equivalent, one(t, slower).Verdict, "it was chance")
 	slower.Confirm = series("ns/op", steps(24, 109, 0.001), steps(24, 100, 0)).Screen
-	require.Equal(t, Unstable, one(t, slower).Verdict)
+	require.Equal(t, verdict.Unstable, one(t, slower).Verdict)
 
 	faster := series("ops/s", same, steps(12, 110, 0.001))
 	faster.Confirm = faster.Screen
-	require.Equal(t, Improve, one(t, faster).Verdict, "more of a rate is better")
+	require.Equal(t, verdict.Improve, one(t, faster).Verdict, "more of a rate is better")
 	faster = series("ops/s", steps(12, 110, 0.001), same)
 	faster.Confirm = faster.Screen
-	require.Equal(t, Regress, one(t, faster).Verdict)
+	require.Equal(t, verdict.Regress, one(t, faster).Verdict)
 
 	noisy := []float64{50, 200, 60, 170, 90, 110, 40, 250, 100, 95, 120, 80}
-	require.Equal(t, Unstable, one(t, series("ns/op", same, noisy)).Verdict)
+	require.Equal(t, verdict.Unstable, one(t, series("ns/op", same, noisy)).Verdict)
 	near := []float64{100, 101, 102, 103, 104, 105, 106, 107, 108, 109, 99, 98}
-	require.Equal(t, Inconclusive, one(t, series("ns/op", same, near)).Verdict)
-	require.Equal(t, Invalid, one(t, series("ns/op", same[:5], near[:5])).Verdict)
+	require.Equal(t, verdict.Inconclusive, one(t, series("ns/op", same, near)).Verdict)
+	require.Equal(t, verdict.Invalid, one(t, series("ns/op", same[:5], near[:5])).Verdict)
 
-	require.Equal(t, Equivalent, one(t, Series{Same: true}).Verdict)
-	require.Equal(t, Gone, one(t, Series{Verdict: Gone}).Verdict)
-	require.Equal(t, Invalid, one(t, Series{}).Verdict, "nothing measured is not passed")
-	require.Equal(t, New, one(t, Series{Screen: []Pair{{Values{}, Values{"ns/op": 1}}}}).Verdict)
-	require.Equal(t, Gone, one(t, Series{Screen: []Pair{{Values{"ns/op": 1}, Values{}}}}).Verdict)
+	require.Equal(t, verdict.Equivalent, one(t, Series{Same: true}).Verdict)
+	require.Equal(t, verdict.Gone, one(t, Series{Verdict: verdict.Gone}).Verdict)
+	require.Equal(t, verdict.Invalid, one(t, Series{}).Verdict, "nothing measured is not passed")
+	require.Equal(t, verdict.New, one(t, Series{Screen: []Pair{{Values{}, Values{"ns/op": 1}}}}).Verdict)
+	require.Equal(t, verdict.Gone, one(t, Series{Screen: []Pair{{Values{"ns/op": 1}, Values{}}}}).Verdict)
 }
 
 func TestExactCountersNeedOnePair(t *testing.T) {
 	r := one(t, series("exact-msgs/op", []float64{8}, []float64{9}))
-	require.Equal(t, Regress, r.Verdict)
+	require.Equal(t, verdict.Regress, r.Verdict)
 	require.False(t, r.NeedsConfirmation())
-	require.Equal(t, Equivalent, one(t, series("exact-msgs/op", []float64{8}, []float64{8})).Verdict)
+	require.Equal(t, verdict.Equivalent, one(t, series("exact-msgs/op", []float64{8}, []float64{8})).Verdict)
 	require.Zero(t, one(t, series("exact-msgs/op", []float64{0}, []float64{0})).Effect)
-	require.Equal(t, Improve, one(t, series("exact-msgs/op", []float64{8}, []float64{7})).Verdict)
+	require.Equal(t, verdict.Improve, one(t, series("exact-msgs/op", []float64{8}, []float64{7})).Verdict)
 	r = one(t, series("exact-msgs/op", []float64{8, 8, 8}, []float64{8, 9, 8}))
-	require.Equal(t, Unstable, r.Verdict)
+	require.Equal(t, verdict.Unstable, r.Verdict)
 	require.True(t, r.Unconfirmed, "it must not pass")
 	r = one(t, series("exact-msgs/op", []float64{8, 8}, []float64{9, 10}))
-	require.Equal(t, Regress, r.Verdict, "each head is worse than each base")
+	require.Equal(t, verdict.Regress, r.Verdict, "each head is worse than each base")
 	require.InDelta(t, 0.19, float64(r.Effect), 0.01)
 
 	for _, c := range []struct {
@@ -200,23 +201,23 @@ func TestExactCountersNeedOnePair(t *testing.T) {
 func TestCountersFromNothing(t *testing.T) {
 	s := series("fsyncs/op", steps(12, 0, 0), steps(12, 0.5, 0.001))
 	s.Confirm = series("fsyncs/op", steps(24, 0, 0), steps(24, 0.5, 0.001)).Screen
-	require.Equal(t, Regress, one(t, s).Verdict)
+	require.Equal(t, verdict.Regress, one(t, s).Verdict)
 	noise := steps(12, 0.001, 0.1)
-	require.Equal(t, Equivalent, one(t, series("mallocs/op", steps(12, 0, 0), noise)).Verdict, "a timer of the runtime")
+	require.Equal(t, verdict.Equivalent, one(t, series("mallocs/op", steps(12, 0, 0), noise)).Verdict, "a timer of the runtime")
 }
 
 // A counter that is known to deviate by 8 % has that floor.
 func TestBandsRaiseThresholds(t *testing.T) {
 	s := series("msgs/op", steps(12, 100, 0), steps(12, 105, 0.0001))
 	s.Confirm = series("msgs/op", steps(24, 100, 0), steps(24, 105, 0.0001)).Screen
-	require.Equal(t, Regress, one(t, s).Verdict)
+	require.Equal(t, verdict.Regress, one(t, s).Verdict)
 	s.Bands = map[string]float64{"msgs/op": 0.08}
-	require.Equal(t, Equivalent, one(t, s).Verdict)
+	require.Equal(t, verdict.Equivalent, one(t, s).Verdict)
 
 	// So has one that deviates by as much from run to run.
 	s = series("msgs/op", steps(12, 100, 0.02), steps(12, 105, 0.02))
 	s.Confirm = series("msgs/op", steps(24, 100, 0), steps(24, 105, 0.0001)).Screen
-	require.Equal(t, Equivalent, one(t, s).Verdict)
+	require.Equal(t, verdict.Equivalent, one(t, s).Verdict)
 	require.InDelta(t, 0.1, float64(one(t, s).Floor), 0.02)
 }
 
@@ -226,7 +227,7 @@ func TestOneOutlierIsNotNoise(t *testing.T) {
 	base[5] = 150
 	s := series("msgs/op", base, steps(12, 105, 0.0001))
 	s.Confirm = series("msgs/op", steps(24, 100, 0), steps(24, 105, 0.0001)).Screen
-	require.Equal(t, Regress, one(t, s).Verdict)
+	require.Equal(t, verdict.Regress, one(t, s).Verdict)
 	require.InDelta(t, 0.01, float64(one(t, s).Floor), 0.001)
 
 	base[6] = 150
@@ -243,7 +244,7 @@ func TestOpenRowsThatMayBeEqualPass(t *testing.T) {
 		}
 		s.Confirm = series(unit, steps(12, 100, 0), half).Screen
 		r := one(t, s)
-		require.Contains(t, []Verdict{Inconclusive, Unstable}, r.Verdict, unit)
+		require.Contains(t, []verdict.Change{verdict.Inconclusive, verdict.Unstable}, r.Verdict, unit)
 		require.False(t, r.Unconfirmed, "%s: %v has no effect in it", unit, r.Range())
 	}
 }
@@ -260,13 +261,13 @@ func TestHolm(t *testing.T) {
 		s.Confirm = series("ns/op", steps(12, 100, 0), head).Screen
 		return s
 	}
-	require.Equal(t, Regress, one(t, row(2)).Verdict, "p is 0.0024")
+	require.Equal(t, verdict.Regress, one(t, row(2)).Verdict, "p is 0.0024")
 	rows := Judge([]Series{row(2), row(2), row(2)})
 	for _, r := range rows {
-		require.NotEqual(t, Regress, r.Verdict)
+		require.NotEqual(t, verdict.Regress, r.Verdict)
 	}
 	rows = Judge([]Series{row(2), row(0), row(0)})
-	require.Equal(t, Regress, rows[0].Verdict, "the last one is held against the whole chance")
+	require.Equal(t, verdict.Regress, rows[0].Verdict, "the last one is held against the whole chance")
 }
 
 // Nine pairs can confirm at most one row. A change that slows down everything must not pass because of that.
@@ -277,9 +278,9 @@ func TestTooFewPairsDoNotPass(t *testing.T) {
 		return s
 	}
 	sure := slower(9, steps(9, 150, 0.001))
-	require.Equal(t, Regress, one(t, sure).Verdict)
+	require.Equal(t, verdict.Regress, one(t, sure).Verdict)
 	for _, r := range Judge([]Series{sure, sure}) {
-		require.Equal(t, Inconclusive, r.Verdict)
+		require.Equal(t, verdict.Inconclusive, r.Verdict)
 		require.True(t, r.Unconfirmed)
 		require.Equal(t, "it takes more than 9 pairs to confirm one of 2 rows", r.Note)
 	}
@@ -291,13 +292,13 @@ func TestTooFewPairsDoNotPass(t *testing.T) {
 	mixed := steps(9, 150, 0.001)
 	mixed[0], mixed[1], mixed[2] = 99, 98, 97
 	for _, r := range Judge([]Series{slower(9, mixed), slower(9, mixed)}) {
-		require.Equal(t, Inconclusive, r.Verdict)
+		require.Equal(t, verdict.Inconclusive, r.Verdict)
 		require.Less(t, float64(r.Low), 0.0)
 		require.True(t, r.Unconfirmed, "too few to tell that the first pairs were wrong")
 	}
 	equal := slower(9, steps(9, 100.1, 0))
 	for _, r := range Judge([]Series{equal, equal}) {
-		require.Equal(t, Equivalent, r.Verdict)
+		require.Equal(t, verdict.Equivalent, r.Verdict)
 		require.False(t, r.Unconfirmed)
 	}
 
@@ -306,7 +307,7 @@ func TestTooFewPairsDoNotPass(t *testing.T) {
 	head[0], head[1] = 99, 98
 	unsure := slower(12, head)
 	for _, r := range Judge([]Series{unsure, unsure, unsure}) {
-		require.Equal(t, Inconclusive, r.Verdict)
+		require.Equal(t, verdict.Inconclusive, r.Verdict)
 		require.True(t, r.Unconfirmed, "all of %v is beyond the floor", r.Range())
 	}
 }
@@ -316,13 +317,13 @@ func TestFasterPassesUnconfirmed(t *testing.T) {
 	for unit, head := range map[string]float64{"ns/op": 50, "ops/s": 150} {
 		s := series(unit, steps(12, 100, 0), steps(12, head, 0.001))
 		r := one(t, s)
-		require.Equal(t, Inconclusive, r.Verdict)
+		require.Equal(t, verdict.Inconclusive, r.Verdict)
 		require.True(t, r.NeedsConfirmation())
 		require.False(t, r.Unconfirmed, "%s, not measured again", unit)
 
 		s.Confirm = series(unit, steps(9, 100, 0), steps(9, head, 0.001)).Screen
 		for _, r := range Judge([]Series{s, s}) {
-			require.Equal(t, Inconclusive, r.Verdict)
+			require.Equal(t, verdict.Inconclusive, r.Verdict)
 			require.False(t, r.Unconfirmed, "%s, too few pairs", unit)
 		}
 		s.Confirm = series(unit, steps(9, head, 0), steps(9, 100, 0.001)).Screen
@@ -439,11 +440,11 @@ func TestSteadyAllocations(t *testing.T) {
 		require.Equal(t, "allocs/op", rows[1].Unit)
 		return rows[1]
 	}
-	require.Equal(t, Regress, of(series(2, 3, 0)).Verdict)
-	require.Equal(t, Improve, of(series(3, 2, 0)).Verdict)
-	require.Equal(t, Regress, of(series(0, 1, 0)).Verdict, "the first one")
-	require.Equal(t, Equivalent, of(series(3, 3, 0)).Verdict)
-	require.Equal(t, Equivalent, of(series(1000, 1001, 0)).Verdict, "below the floor")
+	require.Equal(t, verdict.Regress, of(series(2, 3, 0)).Verdict)
+	require.Equal(t, verdict.Improve, of(series(3, 2, 0)).Verdict)
+	require.Equal(t, verdict.Regress, of(series(0, 1, 0)).Verdict, "the first one")
+	require.Equal(t, verdict.Equivalent, of(series(3, 3, 0)).Verdict)
+	require.Equal(t, verdict.Equivalent, of(series(1000, 1001, 0)).Verdict, "below the floor")
 	require.True(t, of(series(2, 4, 1)).NeedsConfirmation(), "what deviates is measured again")
 
 	s := series(2, 40, 0)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -104,8 +105,8 @@ func (r *Record) WriteJSON(w io.Writer) error {
 }
 
 // verdictIcons precede the verdicts in the summary.
-var verdictIcons = map[Verdict]string{
-	Regress: "❌", Improve: "🚀", Equivalent: "✅", Inconclusive: "❔", Unstable: "🌊", Invalid: "⚠️", New: "🆕", Gone: "⚠️",
+var verdictIcons = map[verdict.Change]string{
+	verdict.Regress: "❌", verdict.Improve: "🚀", verdict.Equivalent: "✅", verdict.Inconclusive: "❔", verdict.Unstable: "🌊", verdict.Invalid: "⚠️", verdict.New: "🆕", verdict.Gone: "⚠️",
 }
 
 // WriteMarkdown writes the summary of a CI job: the regressions with their causes, then everything
@@ -131,7 +132,7 @@ func (r *Record) WriteMarkdown(w io.Writer) error {
 	var open, leftOut, folded []*Row
 	for _, row := range WorstFirst(r.Rows) {
 		switch {
-		case row.Verdict == Equivalent:
+		case row.Verdict == verdict.Equivalent:
 			folded = append(folded, row)
 		case row.LeftOut:
 			leftOut = append(leftOut, row)
@@ -183,7 +184,7 @@ func writeMarkdownTable(s *strings.Builder, rows []*Row) {
 			name = r.Package
 		}
 		if r.Unconfirmed || r.Undecided {
-			sign = verdictIcons[Invalid] // it fails the gate as well
+			sign = verdictIcons[verdict.Invalid] // it fails the gate as well
 		}
 		if r.Warning {
 			sign, note = "🔸", ", only a warning"

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // Names of benchmarks and commit subjects can neither hide a verdict nor mention users.
@@ -12,7 +14,7 @@ func TestSummaryEscapesMarkdown(t *testing.T) {
 	const evil = "a|b<!--`@all"
 	r := &Record{
 		Sentence: "1 regressed", Base: evil, Head: evil, Machine: evil, Remarks: []string{evil}, Changed: []string{evil},
-		Rows:   []*Row{{Benchmark: evil, Unit: evil, Verdict: Regress, Accepted: evil, Note: evil}},
+		Rows:   []*Row{{Benchmark: evil, Unit: evil, Verdict: verdict.Regress, Accepted: evil, Note: evil}},
 		Causes: []Cause{{Benchmark: evil, Note: evil, CPU: []Cost{{Function: "m.(*T).F"}}}},
 	}
 	var s strings.Builder

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // WorstFirst returns a sorted copy of rows for a reader: regressions first, then possible ones and those that could
@@ -33,13 +35,13 @@ func (r *Row) sortGroup() int {
 	switch {
 	case r.Accepted != "", r.Warning && !r.LeftOut:
 		return 2
-	case r.Verdict == Regress:
+	case r.Verdict == verdict.Regress:
 		return 0
-	case r.Unconfirmed || r.Undecided || r.Verdict == Invalid || r.Verdict == Gone:
+	case r.Unconfirmed || r.Undecided || r.Verdict == verdict.Invalid || r.Verdict == verdict.Gone:
 		return 1
-	case r.Verdict == Improve:
+	case r.Verdict == verdict.Improve:
 		return 3
-	case r.Verdict == Equivalent:
+	case r.Verdict == verdict.Equivalent:
 		return 6
 	case r.Pairs == 0 || r.LeftOut:
 		return 5 // new, or left out for lack of time
@@ -50,7 +52,7 @@ func (r *Row) sortGroup() int {
 // severity returns how much worse the head is, or for an improvement how much better.
 func (r *Row) severity() float64 {
 	worse := math.Log1p(float64(r.Effect)) * unit{class: r.Class}.worseSign()
-	if r.Verdict == Improve {
+	if r.Verdict == verdict.Improve {
 		return -worse
 	}
 	return worse

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // detectableEffect returns the smallest effect that the same number of pairs with the same noise would flag with a
@@ -89,7 +90,7 @@ func Calibrate(list []Series, p Plan, equal bool, relabellings int) Calibration 
 		flagged += len(again)
 		confirm(again, len(again))
 		for _, s := range again {
-			if s.row.Verdict == Regress {
+			if s.row.Verdict == verdict.Regress {
 				failed++
 				break
 			}
@@ -210,7 +211,7 @@ func estimatePower(all []noiseModel, random *rand.Rand, p Plan) []Power {
 				}
 				if s := r.rescreen(d, p); s != nil {
 					// A slowdown usually affects all rows of a benchmark.
-					if confirm([]*retest{s}, len(at.n.rows)); s.row.Verdict == Regress {
+					if confirm([]*retest{s}, len(at.n.rows)); s.row.Verdict == verdict.Regress {
 						caught++
 					}
 				}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // Instructions is the unit of a twin's instruction count.
@@ -50,19 +51,19 @@ func (r *Row) judgeTwinCount(d []float64) {
 	isClearlyAbove := len(d) > 1 && low > r.logFloor()
 	switch isClear := isClearlyBelow || isClearlyAbove; {
 	case !isClear && len(d) < maxTwinPairs:
-		r.Verdict, r.Unconfirmed = Inconclusive, true
+		r.Verdict, r.Unconfirmed = verdict.Inconclusive, true
 	case !isClear && high > r.logFloor() && high-low > 2*twinNoise:
-		r.Verdict, r.Unconfirmed = Unstable, true
+		r.Verdict, r.Unconfirmed = verdict.Unstable, true
 		r.Note = fmt.Sprintf("varies by %.1f %% between pairs, which a count in virtual time must not", 100*math.Expm1(high-low))
 	case r.exceedsFloor(center):
 		r.Verdict, r.Confirmed, r.P = r.direction(center), true, 0
 	default:
-		r.Verdict = Equivalent
+		r.Verdict = verdict.Equivalent
 	}
 }
 
 // isTwinSettled reports whether a twin needs no further pair.
 func (s *Series) isTwinSettled() bool {
-	isOpen := func(r *Row) bool { return r.Verdict == Inconclusive }
+	isOpen := func(r *Row) bool { return r.Verdict == verdict.Inconclusive }
 	return len(s.Screen) >= maxTwinPairs || (len(s.Screen) > 0 && !slices.ContainsFunc(s.screen(), isOpen))
 }

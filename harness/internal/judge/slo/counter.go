@@ -5,6 +5,8 @@ import (
 	"math"
 	"sync/atomic"
 	"time"
+
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // Slices is the number of time slices of a step. Slow operations occur in bursts, for example during a garbage
@@ -69,7 +71,7 @@ func (l *Counter) Total() (n int64) {
 // Slices are used because neighbouring operations are correlated: the method of batch means (Law, 1977). Lancet
 // (Kogias et al., USENIX ATC 2019) ends a step when the percentile's interval is narrow enough. Here it only
 // has to exclude the limit.
-func (l *Counter) Judge(now time.Duration, c Confidence) (o State, why string) {
+func (l *Counter) Judge(now time.Duration, c Confidence) (o verdict.Limit, why string) {
 	var done, late, failed [Slices]float64
 	for i := range l.counts {
 		n := &l.counts[i]
@@ -91,16 +93,16 @@ func (l *Counter) Judge(now time.Duration, c Confidence) (o State, why string) {
 	allowed := 1 - l.level.Quantile
 	switch {
 	case bad > 0 && (l.errors == 0 || errors.low > l.errors):
-		return Missed, fmt.Sprintf("%.0f of %.0f operations failed", bad, n)
+		return verdict.Miss, fmt.Sprintf("%.0f of %.0f operations failed", bad, n)
 	case slow.low > allowed:
-		return Missed, fmt.Sprintf("%.3g %% of %.0f operations took longer than %v", 100*slow.mean, sumSlices(timed), l.level.Latency)
+		return verdict.Miss, fmt.Sprintf("%.3g %% of %.0f operations took longer than %v", 100*slow.mean, sumSlices(timed), l.level.Latency)
 	case slow.high >= allowed:
-		return Undecided, fmt.Sprintf("%.3g %% of %.0f operations took longer than %v, with an upper confidence bound of %.3g %%",
+		return verdict.Undecided, fmt.Sprintf("%.3g %% of %.0f operations took longer than %v, with an upper confidence bound of %.3g %%",
 			100*slow.mean, sumSlices(timed), l.level.Latency, 100*slow.high)
 	case bad > 0 && errors.high >= l.errors:
-		return Undecided, fmt.Sprintf("%.0f of %.0f operations failed, with an upper confidence bound of %.3g %%", bad, n, 100*errors.high)
+		return verdict.Undecided, fmt.Sprintf("%.0f of %.0f operations failed, with an upper confidence bound of %.3g %%", bad, n, 100*errors.high)
 	}
-	return Held, ""
+	return verdict.Pass, ""
 }
 
 // MinOperations returns the number of operations that is needed to show that the objective is met if none of

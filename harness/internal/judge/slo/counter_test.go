@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // filled returns a level of 20 slices of a second, each with a thousand operations
@@ -50,25 +52,25 @@ func TestLevelIsJudgedBySlices(t *testing.T) {
 		l    *Counter
 		sure Confidence
 		now  time.Duration
-		want State
+		want verdict.Limit
 		why  string
 	}{
-		"none late":     {filled(strict, 20, never, never), Certain, whole, Held, ""},
-		"evenly below":  {filled(strict, 20, each(7), never), Certain, whole, Held, ""},
-		"evenly above":  {filled(strict, 20, each(14), never), Certain, whole, Missed, "1.4 % of 20000 operations took longer than 1ms"},
-		"on the limit":  {filled(strict, 20, each(10), never), Certain, whole, Undecided, "1 % of 20000 operations took longer than 1ms, with an upper confidence bound of"},
-		"one burst":     {filled(strict, 20, only(4, 140), never), Certain, whole, Undecided, "0.7 % of 20000 operations took longer than 1ms, with an upper confidence bound of 2.4"},
-		"small burst":   {filled(strict, 20, only(4, 50), never), Certain, whole, Held, ""},
-		"likely":        {filled(strict, 20, only(4, 90), never), Likely, whole, Held, ""},
-		"not certain":   {filled(strict, 20, only(4, 90), never), Certain, whole, Undecided, ""},
-		"early, none":   {filled(strict, 2, never, never), Certain, 9 * time.Second, Held, ""},
-		"early, all":    {filled(strict, 2, each(1000), never), Certain, 9 * time.Second, Undecided, ""},
-		"all, too long": {filled(strict, 8, each(1000), never), Certain, 15 * time.Second, Missed, "40 % of 20000 operations"},
-		"few":           {filled(strict, 0, never, never), Certain, whole, Undecided, ""},
-		"one failed":    {filled(strict, 20, never, only(3, 1)), Certain, whole, Missed, "1 of 20000 operations failed"},
-		"some fail":     {filled(lax, 20, never, each(5)), Certain, whole, Held, ""},
-		"many fail":     {filled(lax, 20, never, each(15)), Certain, whole, Missed, "300 of 20000 operations failed"},
-		"fail at once":  {filled(lax, 20, never, only(3, 140)), Certain, whole, Undecided, "140 of 20000 operations failed, with an upper confidence bound"},
+		"none late":     {filled(strict, 20, never, never), Certain, whole, verdict.Pass, ""},
+		"evenly below":  {filled(strict, 20, each(7), never), Certain, whole, verdict.Pass, ""},
+		"evenly above":  {filled(strict, 20, each(14), never), Certain, whole, verdict.Miss, "1.4 % of 20000 operations took longer than 1ms"},
+		"on the limit":  {filled(strict, 20, each(10), never), Certain, whole, verdict.Undecided, "1 % of 20000 operations took longer than 1ms, with an upper confidence bound of"},
+		"one burst":     {filled(strict, 20, only(4, 140), never), Certain, whole, verdict.Undecided, "0.7 % of 20000 operations took longer than 1ms, with an upper confidence bound of 2.4"},
+		"small burst":   {filled(strict, 20, only(4, 50), never), Certain, whole, verdict.Pass, ""},
+		"likely":        {filled(strict, 20, only(4, 90), never), Likely, whole, verdict.Pass, ""},
+		"not certain":   {filled(strict, 20, only(4, 90), never), Certain, whole, verdict.Undecided, ""},
+		"early, none":   {filled(strict, 2, never, never), Certain, 9 * time.Second, verdict.Pass, ""},
+		"early, all":    {filled(strict, 2, each(1000), never), Certain, 9 * time.Second, verdict.Undecided, ""},
+		"all, too long": {filled(strict, 8, each(1000), never), Certain, 15 * time.Second, verdict.Miss, "40 % of 20000 operations"},
+		"few":           {filled(strict, 0, never, never), Certain, whole, verdict.Undecided, ""},
+		"one failed":    {filled(strict, 20, never, only(3, 1)), Certain, whole, verdict.Miss, "1 of 20000 operations failed"},
+		"some fail":     {filled(lax, 20, never, each(5)), Certain, whole, verdict.Pass, ""},
+		"many fail":     {filled(lax, 20, never, each(15)), Certain, whole, verdict.Miss, "300 of 20000 operations failed"},
+		"fail at once":  {filled(lax, 20, never, only(3, 140)), Certain, whole, verdict.Undecided, "140 of 20000 operations failed, with an upper confidence bound"},
 	} {
 		o, why := c.l.Judge(c.now, c.sure)
 		require.Equal(t, c.want, o, "%s: %s", name, why)

@@ -1,40 +1,64 @@
 package slo
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/measure"
-)
-
-// A State says whether a level or a check held.
-type State string
-
-// The states.
-const (
-	Held      State = "held"
-	Missed    State = "missed"
-	Undecided State = "undecided"
 )
 
 // A Judgement is the state of a level or a check, with its cause unless it held.
 type Judgement struct {
-	Name   string `json:"name"`
-	State  State  `json:"state"`
-	Detail string `json:"detail,omitempty"`
+	Name   string        `json:"name"`
+	State  verdict.Limit `json:"state"`
+	Detail string        `json:"detail,omitempty"`
+}
+
+// stateWords are the documented words for the verdicts of levels and checks.
+var stateWords = map[verdict.Limit]string{verdict.Pass: "held", verdict.Miss: "missed", verdict.Undecided: "undecided"}
+
+// Word returns the verdict as the outputs of a load spell it.
+func (j Judgement) Word() string { return stateWords[j.State] }
+
+// MarshalJSON writes the verdict as its Word.
+func (j Judgement) MarshalJSON() ([]byte, error) {
+	type fields Judgement
+	j.State = verdict.Limit(j.Word())
+	var text bytes.Buffer
+	err := cli.WriteJSON(&text, fields(j)) // json.Marshal would escape the < of a level
+	return text.Bytes(), err
+}
+
+// UnmarshalJSON reads what MarshalJSON has written.
+func (j *Judgement) UnmarshalJSON(text []byte) error {
+	type fields Judgement
+	if err := json.Unmarshal(text, (*fields)(j)); err != nil {
+		return err
+	}
+	for state, word := range stateWords {
+		if word == string(j.State) {
+			j.State = state
+			return nil
+		}
+	}
+	return fmt.Errorf("state %q of %s: expected held, missed or undecided", j.State, j.Name)
 }
 
 // Judge judges the latencies of successful operations and the number of failed ones. A percentile that is not missed is undecided unless
 // ten operations can exceed it.
 func (l Level) Judge(latency Latencies, failed int64) Judgement {
 	if miss := l.Violation(latency, failed); miss != "" {
-		return Judgement{l.Text, Missed, miss}
+		return Judgement{l.Text, verdict.Miss, miss}
 	}
 	if least := measure.MinCount(l.Quantile); l.Quantile > 0 && latency.Count() < least {
-		return Judgement{l.Text, Undecided, fmt.Sprintf("%s needs %d transactions", strings.TrimSpace(l.Script+" "+l.Statistic), least)}
+		return Judgement{l.Text, verdict.Undecided, fmt.Sprintf("%s needs %d transactions", strings.TrimSpace(l.Script+" "+l.Statistic), least)}
 	}
-	return Judgement{Name: l.Text, State: Held}
+	return Judgement{Name: l.Text, State: verdict.Pass}
 }
 
 // Violation says how operations miss the level, or returns "". The mean ignores failures up to maxFailedShareOfMean.

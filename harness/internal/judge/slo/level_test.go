@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -55,7 +56,7 @@ func TestFailuresCountAsSlow(t *testing.T) {
 // The three kinds of evidence never contradict each other. A summary with P99Unit always decides.
 func TestJudgesAgree(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	decided := map[State]int{}
+	decided := map[verdict.Limit]int{}
 	for range 100 {
 		level := Percentile(0.99, 500*time.Millisecond)
 		level.IgnoresFailures = random.IntN(4) == 0
@@ -75,13 +76,13 @@ func TestJudgesAgree(t *testing.T) {
 		}
 		want := level.Judge(h, failed).State
 		s := Summary{FailedShare: FailedShare(h.Count(), failed), P90: float64(h.Quantile(0.9)), P99: float64(h.Quantile(0.99)), Max: float64(h.Max())}
-		require.Contains(t, []State{want, Undecided}, level.JudgeSummary(s))
+		require.Contains(t, []verdict.Limit{want, verdict.Undecided}, level.JudgeSummary(s))
 		all, _ := Quantile(h, failed, 0.99)
 		s.P99OfAll = float64(all)
 		require.Equal(t, want, level.JudgeSummary(s))
 		counted, _ := counter.Judge(time.Hour, Certain)
-		require.Contains(t, []State{want, Undecided}, counted)
+		require.Contains(t, []verdict.Limit{want, verdict.Undecided}, counted)
 		decided[counted]++
 	}
-	require.Positive(t, min(decided[Held], decided[Missed]))
+	require.Positive(t, min(decided[verdict.Pass], decided[verdict.Miss]))
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/judge/history"
 )
 
-// A Finding has the changes that one commit can explain. A slower function shows in the throughput, the CPU time and the percentiles of
+// A Group has the changes that one commit can explain. A slower function shows in the throughput, the CPU time and the percentiles of
 // several benchmarks, and is still one regression.
-type Finding struct {
+type Group struct {
 	// ID is that of the only change, or names all of them in an annotation.
 	ID string
 	// Changes begin with the lead, which gives the finding its state and its commits.
@@ -19,16 +19,16 @@ type Finding struct {
 }
 
 // Lead returns the change that stands for the finding.
-func (f Finding) Lead() *history.Change { return &f.Changes[0] }
+func (f Group) Lead() *history.Change { return &f.Changes[0] }
 
 // IsOpen reports whether the finding is a regression or may become one.
-func (f Finding) IsOpen() bool { return isOpen(f.Lead()) }
+func (f Group) IsOpen() bool { return isOpen(f.Lead()) }
 
 func isOpen(c *history.Change) bool { return c.New() || c.State == StateSuspect }
 
 // Command returns the shell command that looks for the cause of an open finding, or "". It prefers the regression gate, which names a
 // function, to validate.
-func (f Finding) Command() (command string) {
+func (f Group) Command() (command string) {
 	for i := range f.Changes {
 		for _, text := range (&history.Trend{Changes: f.Changes[i : i+1]}).Causes() {
 			if !strings.Contains(text, " --revision ") {
@@ -41,7 +41,7 @@ func (f Finding) Command() (command string) {
 }
 
 // ByBenchmark returns the changes of each benchmark, those of the lead first.
-func (f Finding) ByBenchmark() (groups [][]history.Change) {
+func (f Group) ByBenchmark() (groups [][]history.Change) {
 	index := map[benchmark]int{}
 	for _, c := range f.Changes {
 		i, found := index[benchmarkOf(&c)]
@@ -64,8 +64,8 @@ type span struct{ good, bad int }
 
 func (s span) overlaps(o span) bool { return max(s.good, o.good) < min(s.bad, o.bad) }
 
-// Findings groups the changes of a trend. The findings have the order of their leads in the trend.
-func Findings(t *history.Trend) []Finding {
+// Groups groups the changes of a trend. The findings have the order of their leads in the trend.
+func Groups(t *history.Trend) []Group {
 	positions := commitPositions(t)
 	spanOf := func(c *history.Change) span { return span{positions[c.Good], positions[c.Bad]} }
 
@@ -81,7 +81,7 @@ func Findings(t *history.Trend) []Finding {
 	})
 
 	// 2. Each change joins a finding whose lead shares a commit with it, or leads a new one.
-	var findings []Finding
+	var findings []Group
 	leadAt := map[int]int{} // by the index of a change
 	for _, i := range order {
 		c, joined := &t.Changes[i], -1
@@ -106,7 +106,7 @@ func Findings(t *history.Trend) []Finding {
 		}
 		if joined < 0 {
 			leadAt[i] = len(findings)
-			findings = append(findings, Finding{ID: c.ID, Changes: []history.Change{*c}})
+			findings = append(findings, Group{ID: c.ID, Changes: []history.Change{*c}})
 			continue
 		}
 		f := &findings[joined]
@@ -114,7 +114,7 @@ func Findings(t *history.Trend) []Finding {
 	}
 
 	// 3. Restore the order of the trend.
-	var sorted []Finding
+	var sorted []Group
 	for i := range t.Changes {
 		if k, isLead := leadAt[i]; isLead {
 			sorted = append(sorted, findings[k])
@@ -125,7 +125,7 @@ func Findings(t *history.Trend) []Finding {
 
 // explainsDrift reports whether c is a drift for the worse that begins in the same run as a step of its benchmark in f. If the machine
 // slows down too, a step in a noisy unit fits a line.
-func (f Finding) explainsDrift(c *history.Change) bool {
+func (f Group) explainsDrift(c *history.Change) bool {
 	return c.State == history.StateDrift && c.Worse && slices.ContainsFunc(f.Changes, func(step history.Change) bool {
 		return step.State == history.StateRegressed && step.From == c.From && benchmarkOf(&step) == benchmarkOf(c)
 	})

@@ -19,10 +19,10 @@ func series(name string, from, to int) *history.Series {
 }
 
 func TestTrendVerdictShortSeriesAreNotJudgedWhileTheyAreMeasured(t *testing.T) {
-	of := func(all ...*history.Series) trendverdict.Verdict {
+	of := func(all ...*history.Series) trendverdict.Summary {
 		return trendverdict.Of(&history.Trend{Judged: 1, Series: all}, 0)
 	}
-	require.Equal(t, trendverdict.Verdict{
+	require.Equal(t, trendverdict.Summary{
 		Kind: trendverdict.NotJudged, Sentence: "Not judged: too few runs of 1 of 2 series.",
 		Cause: "Get (time per op) has 5 of the 14 that a change takes. The longer series show no regression.",
 	}, of(series("Put", 0, 30), series("Get", 25, 30)), "a new benchmark")
@@ -38,7 +38,7 @@ func TestTrendVerdictCauseIsTheLargestRegression(t *testing.T) {
 		change("Put", "ns/op", history.StateRegressed, 0.9), change("Get", "ops/s", history.StateRegressed, -0.6),
 		change("Scan", "ns/op", trendverdict.StateSuspect, 5), change("Sync", "ns/op", history.StateMachine, 9),
 	}}
-	require.Equal(t, trendverdict.Verdict{
+	require.Equal(t, trendverdict.Summary{
 		Kind: trendverdict.Regressed, Sentence: "2 regressions in 2 benchmarks.",
 		Cause: "The largest: Get (throughput) changed by -60 % between a and Get.",
 	}, trendverdict.Of(trend, 1))
@@ -72,7 +72,7 @@ func TestTrendVerdictFindingsShareACommit(t *testing.T) {
 		driftFrom("9", "Delete", 10), // no step of this benchmark explains it
 	}}
 	var groups []string
-	for _, f := range trendverdict.Findings(trend) {
+	for _, f := range trendverdict.Groups(trend) {
 		group := f.ID + ":"
 		for _, c := range f.Changes {
 			group += " " + c.ID

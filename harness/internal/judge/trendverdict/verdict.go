@@ -26,18 +26,18 @@ const (
 	OK         Kind = "ok"
 )
 
-// A Verdict sums up a trend.
-type Verdict struct {
+// A Summary sums up a trend.
+type Summary struct {
 	Kind     Kind   `json:"verdict"`
 	Sentence string `json:"sentence"`
 	Cause    string `json:"cause,omitempty"` // a sentence on the row or series that decides
 }
 
 // Of returns the verdict on a trend, from a store of which some files may be unreadable.
-func Of(t *history.Trend, unreadable int) Verdict {
-	all := Findings(t)
-	findings := func(is func(lead *history.Change) bool) []Finding {
-		return slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return !is(f.Lead()) })
+func Of(t *history.Trend, unreadable int) Summary {
+	all := Groups(t)
+	findings := func(is func(lead *history.Change) bool) []Group {
+		return slices.DeleteFunc(slices.Clone(all), func(f Group) bool { return !is(f.Lead()) })
 	}
 	regressions := findings((*history.Change).New)
 	suspects := findings(func(c *history.Change) bool { return c.State == StateSuspect })
@@ -45,26 +45,26 @@ func Of(t *history.Trend, unreadable int) Verdict {
 	short := tooShort(t.Series)
 	switch {
 	case len(regressions) > 0:
-		return Verdict{Regressed, count(regressions, "regression") + ".", describeLargest(regressions) + "."}
+		return Summary{Regressed, count(regressions, "regression") + ".", describeLargest(regressions) + "."}
 	case len(suspects) > 0:
-		return Verdict{Suspect, "Suspect: " + count(suspects, "possible regression") + ".", describeLargest(suspects) + "; more runs will confirm or clear it."}
+		return Summary{Suspect, "Suspect: " + count(suspects, "possible regression") + ".", describeLargest(suspects) + "; more runs will confirm or clear it."}
 	case t.Judged == 0:
-		return Verdict{NotJudged, "Too few runs for a verdict.", fmt.Sprintf("A change takes %d runs of a series.", history.LeastPoints)}
+		return Summary{NotJudged, "Too few runs for a verdict.", fmt.Sprintf("A change takes %d runs of a series.", history.LeastPoints)}
 	case unreadable > 0:
-		return Verdict{Incomplete, "Not judged: " + textfmt.Plural(unreadable, "file") + " cannot be read.", "The other runs show no regression."}
+		return Summary{Incomplete, "Not judged: " + textfmt.Plural(unreadable, "file") + " cannot be read.", "The other runs show no regression."}
 	case len(undirected) > 0:
-		return Verdict{NotJudged, "Not judged: " + count(undirected, "change") + ", for better or worse.",
+		return Summary{NotJudged, "Not judged: " + count(undirected, "change") + ", for better or worse.",
 			fmt.Sprintf(`%s; annotate the change, or declare a direction: by "Unit %s better=lower" or higher in results, or by a column's name such as time_ms or rows_per_s.`, describeLargest(undirected), undirected[0].Lead().Unit)}
 	case len(short) > 0:
 		s := short[0]
-		return Verdict{NotJudged, fmt.Sprintf("Not judged: too few runs of %d of %d series.", len(short), len(t.Series)),
+		return Summary{NotJudged, fmt.Sprintf("Not judged: too few runs of %d of %d series.", len(short), len(t.Series)),
 			fmt.Sprintf("%s has %d of the %d that a change takes. The longer series show no regression.", name(s.Label, s.Key), len(s.Points), history.LeastPoints)}
 	}
-	return Verdict{Kind: OK, Sentence: "Nothing has regressed.", Cause: describeSpike(t)}
+	return Summary{Kind: OK, Sentence: "Nothing has regressed.", Cause: describeSpike(t)}
 }
 
 // count says how many findings there are, and in how many benchmarks.
-func count(findings []Finding, noun string) string {
+func count(findings []Group, noun string) string {
 	benchmarks := map[benchmark]bool{}
 	for _, f := range findings {
 		for i := range f.Changes {
@@ -119,8 +119,8 @@ func tooShort(all []*history.Series) (short []*history.Series) {
 }
 
 // describeLargest describes the finding whose lead has the largest factor between its levels, and moves it to the front.
-func describeLargest(findings []Finding) string {
-	slices.SortStableFunc(findings, func(a, b Finding) int { return cmp.Compare(factor(b.Lead()), factor(a.Lead())) })
+func describeLargest(findings []Group) string {
+	slices.SortStableFunc(findings, func(a, b Group) int { return cmp.Compare(factor(b.Lead()), factor(a.Lead())) })
 	c, verb := findings[0].Lead(), "changed"
 	if c.From != c.To {
 		verb = "drifted"

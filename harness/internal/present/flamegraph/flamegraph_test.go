@@ -18,6 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/command/gatepage"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/present/flamegraph"
 	"github.com/phantomdb/phantomdb/harness/internal/present/pagetest"
 )
@@ -231,9 +232,9 @@ func gatePage(t *testing.T, graphs ...string) string {
 	r := &regression.Record{
 		Status: 1, Sentence: "one <b> regressed", Base: "v1.0", Head: "v1.1", Remarks: []string{"both use go1.26"},
 		Rows: []*regression.Row{
-			{Package: "m", Benchmark: "Same", Unit: "ns/op", Verdict: regression.Equivalent, Base: 1, Head: 1, Pairs: 6},
-			{Package: "m", Benchmark: "Broken", Verdict: regression.Invalid, Note: "panic: <b>"},
-			{Package: "m", Benchmark: "Slow", Unit: "ns/op", Verdict: regression.Regress, Base: 100, Head: 150, Effect: 0.5, Pairs: 6},
+			{Package: "m", Benchmark: "Same", Unit: "ns/op", Verdict: verdict.Equivalent, Base: 1, Head: 1, Pairs: 6},
+			{Package: "m", Benchmark: "Broken", Verdict: verdict.Invalid, Note: "panic: <b>"},
+			{Package: "m", Benchmark: "Slow", Unit: "ns/op", Verdict: verdict.Regress, Base: 100, Head: 150, Effect: 0.5, Pairs: 6},
 		},
 		Causes: []regression.Cause{{Package: "m", Benchmark: "Slow", Note: "it waits", FlameGraphs: graphs}},
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/change"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/gorunner"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // An Account says what has become of each changed file.
@@ -180,7 +181,7 @@ func (a *accountant) isMissed(c *candidate) bool {
 // hasOnlyNewBenchmarks reports whether nothing is compared, while a new benchmark executes a function of a file that the base has too.
 func (a *accountant) hasOnlyNewBenchmarks(name string) bool {
 	for i, b := range a.Cases {
-		if len(a.compared) == 0 && a.Series[i].Verdict == regression.New && slices.ContainsFunc(a.candidates[b].Sites, func(k int) bool {
+		if len(a.compared) == 0 && a.Series[i].Verdict == verdict.New && slices.ContainsFunc(a.candidates[b].Sites, func(k int) bool {
 			site := a.diff.Sites[k]
 			return !site.IsNew && slices.Contains(site.Origins, name)
 		}) {

@@ -10,7 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/gorunner"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // BuildSides builds the sides, each with its own tests, and selects the benchmarks.
@@ -64,7 +64,7 @@ const EditedNote = "the benchmark has changed, and the head's version does not c
 func (m *Experiment) buildCandidates(ctx context.Context) error {
 	byPackage := map[string][]*candidate{}
 	for _, c := range m.selection.Candidates {
-		if !c.IsForeign && c.LeftOut == "" && c.Verdict != regression.Gone && c.Verdict != regression.New && !isUnbuilt(c.Note) {
+		if !c.IsForeign && c.LeftOut == "" && c.Verdict != verdict.Gone && c.Verdict != verdict.New && !isUnbuilt(c.Note) {
 			byPackage[c.Pkg] = append(byPackage[c.Pkg], c)
 		}
 	}
@@ -103,14 +103,14 @@ func (m *Experiment) buildBaseOf(ctx context.Context, pkg string, candidates []*
 		switch {
 		case !c.isComparable():
 		case b == nil:
-			c.Verdict = regression.New
+			c.Verdict = verdict.New
 		case err != nil:
-			c.Verdict, c.Note = regression.Invalid, baseFails+unbuilt+gorunner.CompilerMessage(err)
+			c.Verdict, c.Note = verdict.Invalid, baseFails+unbuilt+gorunner.CompilerMessage(err)
 		case !slices.Contains(edited, c.function()):
 		case m.isNew(c.Case):
-			c.Verdict, c.Note = regression.New, "it does not compile with the base"
+			c.Verdict, c.Note = verdict.New, "it does not compile with the base"
 		default:
-			c.Verdict, c.Note = regression.Invalid, EditedNote
+			c.Verdict, c.Note = verdict.Invalid, EditedNote
 		}
 	}
 	return err

@@ -14,6 +14,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/turns"
 	"github.com/phantomdb/phantomdb/harness/internal/explain/blame"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -141,7 +142,7 @@ func (m *Experiment) versionsOf(b Case) (versions [2]*blame.Version, ok bool) {
 func (m *Experiment) suspects(rows []*regression.Row) (list []int) {
 	for _, r := range regression.WorstFirst(rows) {
 		i := slices.Index(m.Cases, Case{r.Package, r.Benchmark})
-		if (r.Verdict == regression.Regress || r.Unconfirmed) && i >= 0 && !slices.Contains(list, i) {
+		if (r.Verdict == verdict.Regress || r.Unconfirmed) && i >= 0 && !slices.Contains(list, i) {
 			list = append(list, i)
 		}
 	}
@@ -153,7 +154,7 @@ func (m *Experiment) ChangedSources(rows []*regression.Row) []string {
 	names := map[string]bool{}
 	for _, r := range rows {
 		b, h := m.Sides[0].Binaries[r.Package], m.Sides[1].Binaries[r.Package]
-		if (r.Verdict != regression.Regress && !r.Unconfirmed) || b.Sources == nil || h.Sources == nil {
+		if (r.Verdict != verdict.Regress && !r.Unconfirmed) || b.Sources == nil || h.Sources == nil {
 			continue
 		}
 		for _, of := range []map[string]string{b.Sources, h.Sources} {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/drive/gorunner"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // The beginnings of the note of an invalid benchmark. unbuilt may follow.
@@ -18,9 +19,9 @@ func isUnbuilt(note string) bool { return strings.Contains(note, ": "+unbuilt) }
 
 // setFailure records that case i cannot be measured. A benchmark that the base cannot run is new if the change has added it.
 func (m *Experiment) setFailure(i int, why string) {
-	m.Series[i].Verdict, m.Series[i].Note = regression.Invalid, why
+	m.Series[i].Verdict, m.Series[i].Note = verdict.Invalid, why
 	if m.diff != nil && strings.HasPrefix(why, baseFails) && (why == baseFails+"no result" || m.isNew(m.Cases[i])) {
-		m.Series[i].Verdict = regression.New
+		m.Series[i].Verdict = verdict.New
 	}
 }
 
@@ -71,5 +72,5 @@ func (m *Experiment) CheckFailuresInBase(ctx context.Context) error {
 // isExcusable reports whether case i cannot be compared for a reason that is no fault of the change.
 func (m *Experiment) isExcusable(i int) bool {
 	s := m.Series[i]
-	return s.Verdict == regression.Invalid && (strings.HasPrefix(s.Note, baseFails) || strings.HasPrefix(s.Note, bothFail) || s.Note == EditedNote)
+	return s.Verdict == verdict.Invalid && (strings.HasPrefix(s.Note, baseFails) || strings.HasPrefix(s.Note, bothFail) || s.Note == EditedNote)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/drive/gorunner"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 func TestLeadersCoverEachSiteAndContention(t *testing.T) {
@@ -42,15 +43,15 @@ func TestMemoryMustDifferInEveryRun(t *testing.T) {
 	u := memoryUnit{name: "live-heap-B", threshold: 0.25, least: 10, pairs: 3}
 	for _, c := range []struct {
 		base, head []float64
-		want       regression.Verdict
+		want       verdict.Change
 		isSuspect  bool
 	}{
-		{[]float64{100}, []float64{120}, regression.Equivalent, false},
-		{[]float64{2}, []float64{9}, regression.Equivalent, false},
-		{[]float64{100, 100}, []float64{200, 200}, regression.Inconclusive, true},
-		{[]float64{100, 100, 100}, []float64{200, 200, 130}, regression.Regress, false},
-		{[]float64{100, 100, 170}, []float64{200, 200, 200}, regression.Inconclusive, false},
-		{[]float64{200, 200, 200}, []float64{100, 100, 100}, regression.Improve, false},
+		{[]float64{100}, []float64{120}, verdict.Equivalent, false},
+		{[]float64{2}, []float64{9}, verdict.Equivalent, false},
+		{[]float64{100, 100}, []float64{200, 200}, verdict.Inconclusive, true},
+		{[]float64{100, 100, 100}, []float64{200, 200, 130}, verdict.Regress, false},
+		{[]float64{100, 100, 170}, []float64{200, 200, 200}, verdict.Inconclusive, false},
+		{[]float64{200, 200, 200}, []float64{100, 100, 100}, verdict.Improve, false},
 	} {
 		var pairs []regression.Pair
 		for i := range c.base {

@@ -9,6 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/gorunner"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // A memoryUnit measures memory that stays. It depends on the number of operations, so both sides run equally many.
@@ -61,7 +62,7 @@ func (m *Experiment) NeedsMemory(i int) bool {
 		return false
 	}
 	pairs, isOver := m.Journal.memoryPairs(m.Cases[i])
-	return !isOver && (len(pairs) == 0 || slices.ContainsFunc(m.MemoryRows(i), func(r *regression.Row) bool { return r.Verdict == regression.Inconclusive && r.Note != "" }))
+	return !isOver && (len(pairs) == 0 || slices.ContainsFunc(m.MemoryRows(i), func(r *regression.Row) bool { return r.Verdict == verdict.Inconclusive && r.Note != "" }))
 }
 
 // measuresProcess reports whether both sides of a package have the hooks.
@@ -113,7 +114,7 @@ func (m *Experiment) MemoryRows(i int) (rows []*regression.Row) {
 	b := m.Cases[i]
 	for _, line := range m.Journal.byCase[b] {
 		if line.Memory != nil && line.Failed != "" && m.Series[i].Verdict == "" { // a large leak may have killed it
-			return []*regression.Row{{Package: b.Pkg, Benchmark: b.Name, Verdict: regression.Invalid, Note: headFails + "at the iterations of the base: " + line.Failed}}
+			return []*regression.Row{{Package: b.Pkg, Benchmark: b.Name, Verdict: verdict.Invalid, Note: headFails + "at the iterations of the base: " + line.Failed}}
 		}
 	}
 	pairs, _ := m.Journal.memoryPairs(b)
@@ -146,7 +147,7 @@ func (u memoryUnit) judge(pairs []regression.Pair) *regression.Row {
 		base, head = append(base, p.Base[u.name]), append(head, p.Head[u.name])
 	}
 	exceeds := func(high, low float64) bool { return high > low*(1+u.threshold) && high > low+u.least }
-	r := &regression.Row{Unit: u.name, Class: regression.Counter, Verdict: regression.Equivalent, Pairs: len(pairs), Base: statistics.Median(base), Head: statistics.Median(head), Floor: regression.Share(u.threshold), P: 1}
+	r := &regression.Row{Unit: u.name, Class: regression.Counter, Verdict: verdict.Equivalent, Pairs: len(pairs), Base: statistics.Median(base), Head: statistics.Median(head), Floor: regression.Share(u.threshold), P: 1}
 	differs := exceeds(r.Head, r.Base) || exceeds(r.Base, r.Head)
 	// Less is the noise of the runtime. Two close values on either side of that limit stay, or they would seem far apart.
 	if u.name == keptUnit && (differs || max(r.Base, r.Head) < u.least) {
@@ -162,13 +163,13 @@ func (u memoryUnit) judge(pairs []regression.Pair) *regression.Row {
 	isWorse, isBetter := exceeds(slices.Min(head), slices.Max(base)), exceeds(slices.Min(base), slices.Max(head))
 	switch {
 	case isWorse && len(pairs) >= u.pairs:
-		r.Verdict, r.Confirmed, r.P = regression.Regress, true, 0
+		r.Verdict, r.Confirmed, r.P = verdict.Regress, true, 0
 	case isBetter && len(pairs) >= u.pairs:
-		r.Verdict, r.Confirmed, r.P = regression.Improve, true, 0
+		r.Verdict, r.Confirmed, r.P = verdict.Improve, true, 0
 	case isWorse || isBetter:
-		r.Verdict, r.Unconfirmed, r.Note = regression.Inconclusive, isWorse, "may differ, and there was no time to measure it again"
+		r.Verdict, r.Unconfirmed, r.Note = verdict.Inconclusive, isWorse, "may differ, and there was no time to measure it again"
 	case differs:
-		r.Verdict = regression.Inconclusive
+		r.Verdict = verdict.Inconclusive
 	}
 	return r
 }

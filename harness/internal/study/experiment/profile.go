@@ -23,6 +23,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/explain/blame"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/present/flamegraph"
 )
 
@@ -111,7 +112,7 @@ func (m *Experiment) profileMemory(ctx context.Context, i int, c *regression.Cau
 	b := m.Cases[i]
 	var worse []memoryUnit
 	for _, r := range m.MemoryRows(i) {
-		if r.Verdict == regression.Regress || r.Unconfirmed {
+		if r.Verdict == verdict.Regress || r.Unconfirmed {
 			worse = append(worse, memoryUnits[slices.IndexFunc(memoryUnits, func(u memoryUnit) bool { return u.name == r.Unit })])
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // A selection has the benchmarks of an experiment. The journal keeps it, because another survey could choose others.
@@ -37,9 +38,9 @@ type selection struct {
 type candidate struct {
 	Case
 	// Verdict and Note, or LeftOut, say why it is not measured.
-	Verdict regression.Verdict `json:"verdict,omitempty"`
-	Note    string             `json:"note,omitempty"`
-	LeftOut string             `json:"left_out,omitempty"`
+	Verdict verdict.Change `json:"verdict,omitempty"`
+	Note    string         `json:"note,omitempty"`
+	LeftOut string         `json:"left_out,omitempty"`
 	// Processors are those of --cpu. The name of its case ends in them, as go test prints it.
 	Processors int `json:"processors,omitempty"`
 	// Sites are those of the change that it executes.
@@ -122,7 +123,7 @@ func (m *Experiment) findCandidates(ctx context.Context) error {
 		return m.noBenchmarkError()
 	}
 	for _, c := range m.selection.Candidates {
-		if c.Verdict == regression.Invalid && !m.JudgesChange && !m.SelectsChanged {
+		if c.Verdict == verdict.Invalid && !m.JudgesChange && !m.SelectsChanged {
 			return fmt.Errorf("%s %s: %s", c.Pkg, c.Name, c.Note)
 		}
 	}
@@ -167,7 +168,7 @@ func (m *Experiment) addCandidates(listings map[string]*listing) {
 			sum := sha256.Sum256([]byte(pkg + " " + name))
 			c.IsForeign = m.Shard.Count > 0 && int(binary.BigEndian.Uint32(sum[:])>>1)%m.Shard.Count != m.Shard.Index-1 && c.LeftOut == ""
 			if why := l.Failed[name]; why != "" {
-				c.Verdict, c.Note = regression.Invalid, headFails+why
+				c.Verdict, c.Note = verdict.Invalid, headFails+why
 			}
 			if l.isCounted && !l.traceCalls(c, m.diff.Sites) && c.isComparable() {
 				m.selection.Passed++
@@ -198,18 +199,18 @@ func (m *Experiment) listBase(ctx context.Context, ofHead map[string]*listing) e
 			known[c.Name] = true
 			why := cmp.Or(l.Failed[c.Name], l.Failed[strings.TrimPrefix(c.function(), "Benchmark")], l.Failed[""])
 			switch {
-			case c.Verdict == regression.Invalid && why != "":
+			case c.Verdict == verdict.Invalid && why != "":
 				c.Note = bothFail + strings.TrimPrefix(c.Note, headFails)
 			case !c.isComparable() || slices.Contains(l.Names, c.Name) || len(l.unlisted) > 0:
 			case why != "" && !m.isNew(c.Case):
-				c.Verdict, c.Note = regression.Invalid, baseFails+why
+				c.Verdict, c.Note = verdict.Invalid, baseFails+why
 			default:
-				c.Verdict = regression.New
+				c.Verdict = verdict.New
 			}
 		}
 		for _, name := range l.Names {
 			if !known[name] && (ofHead[pkg] == nil || len(ofHead[pkg].Failed)+len(ofHead[pkg].unlisted) == 0) && m.Shard.Index <= 1 {
-				m.selection.Candidates = append(m.selection.Candidates, &candidate{Case: Case{pkg, name}, Verdict: regression.Gone})
+				m.selection.Candidates = append(m.selection.Candidates, &candidate{Case: Case{pkg, name}, Verdict: verdict.Gone})
 			}
 		}
 	}
@@ -237,7 +238,7 @@ func (m *Experiment) goneCases() (list []*candidate) {
 		pkg := path.Join(module.Path, strings.TrimPrefix(dir, module.Dir))
 		kept, _ := gorunner.BenchmarksIn(filepath.Join(m.Sides[1].Dir, dir)) // the directory may be gone
 		for _, function := range functions {
-			c := &candidate{Case: Case{pkg, strings.TrimPrefix(function, "Benchmark")}, Verdict: regression.Gone}
+			c := &candidate{Case: Case{pkg, strings.TrimPrefix(function, "Benchmark")}, Verdict: verdict.Gone}
 			isChosen := m.mayMatch(function) && (m.Packages == "" || m.Sides[1].Binaries[pkg] != nil || slices.Contains(m.patterns(), "./"+dir))
 			isListed := m.selection != nil && slices.ContainsFunc(m.selection.Candidates, func(o *candidate) bool { return o.Pkg == pkg && o.function() == function })
 			if isChosen && !isListed && !slices.Contains(kept, function) {
@@ -253,7 +254,7 @@ func (m *Experiment) keepFixedCases() {
 	found := m.selection.Candidates
 	m.selection.Candidates, m.selection.Skipped = nil, nil
 	for place, name := range m.Selected.Names {
-		c := candidate{Case: Case{path.Join(m.module, name[0]), name[1]}, Verdict: regression.Gone, Note: "on neither side"}
+		c := candidate{Case: Case{path.Join(m.module, name[0]), name[1]}, Verdict: verdict.Gone, Note: "on neither side"}
 		for _, o := range found {
 			standsFor := o.Name == regression.WholePackage || (!o.isComparable() && strings.HasPrefix(c.Name, o.Name+"/"))
 			if (o.Pkg == c.Pkg || m.FolderOf(o.Pkg) == "./"+name[0]) && (o.Name == c.Name || standsFor) {

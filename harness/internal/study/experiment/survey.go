@@ -16,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/gorunner"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // A listing has the benchmarks of a binary.
@@ -74,7 +75,7 @@ func (m *Experiment) listHead(ctx context.Context) (map[string]*listing, error) 
 			listings[pkg], err = m.listPlain(ctx, b)
 		} else if m.isUnbuildable(ctx, pkg) {
 			note := bothFail + unbuilt + gorunner.CompilerMessage(err)
-			m.selection.Candidates = append(m.selection.Candidates, &candidate{Case: Case{pkg, regression.WholePackage}, Verdict: regression.Invalid, Note: note, IsForeign: m.Shard.Index > 1})
+			m.selection.Candidates = append(m.selection.Candidates, &candidate{Case: Case{pkg, regression.WholePackage}, Verdict: verdict.Invalid, Note: note, IsForeign: m.Shard.Index > 1})
 			continue
 		}
 		if err != nil {

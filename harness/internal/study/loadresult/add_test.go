@@ -17,7 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/datacheck"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/pgmock"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/statementtimes"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -180,7 +180,7 @@ func TestChecksRunOverTheSum(t *testing.T) {
 	first, sum := resultOf(operations[:40], 1, 0, 1), resultOf(operations[40:], 1, 0, 1)
 	require.NoError(t, sum.Add(first))
 	written := resultOf(operations, 1, 0, 1).Counts["order"].Acknowledged
-	judge := func(r *Result, rows int64) slo.State {
+	judge := func(r *Result, rows int64) verdict.Limit {
 		check, err := datacheck.Parse("order = select count")
 		require.NoError(t, err)
 		check.Initial = new(big.Rat)
@@ -191,5 +191,5 @@ func TestChecksRunOverTheSum(t *testing.T) {
 		c.EvaluateFinal(t.Context())
 		return check.Judgement().State
 	}
-	require.Equal(t, []slo.State{slo.Missed, slo.Held, slo.Missed}, []slo.State{judge(first, written), judge(sum, written), judge(sum, written-1)})
+	require.Equal(t, []verdict.Limit{verdict.Miss, verdict.Pass, verdict.Miss}, []verdict.Limit{judge(first, written), judge(sum, written), judge(sum, written-1)})
 }

@@ -5,9 +5,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/explain/accounting"
-	"github.com/phantomdb/phantomdb/harness/internal/present/finding"
-
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/datacheck"
@@ -16,7 +13,9 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/schedule"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/serverusage"
+	"github.com/phantomdb/phantomdb/harness/internal/explain/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/present/finding"
 	"github.com/phantomdb/phantomdb/harness/internal/read/statementtimes"
 )
 
@@ -140,10 +139,10 @@ func (r *Result) RowName(run Measurement) string {
 }
 
 // Leaks returns the findings on the growth of all servers.
-func (r *Result) Leaks() (all []artifact.Finding) {
+func (r *Result) Leaks() (all []artifact.Observation) {
 	for _, g := range r.Growth {
 		for _, f := range g.Findings {
-			all = append(all, artifact.Finding{Reason: f.Reason, Text: g.Server + ": " + f.Text})
+			all = append(all, artifact.Observation{Reason: f.Reason, Text: g.Server + ": " + f.Text})
 		}
 	}
 	return all

@@ -7,18 +7,19 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
-// A RowVerdict is the judgement of one measurement. The table shows it, and the verdict of the run is made of it.
-type RowVerdict struct {
-	State  slo.State // "" if there is nothing to judge
-	Remark string    // for the end of the row
-	Misses []string  // how the server missed the load of an open loop, or its levels
-	Gap    string    // what was asked for, but could not be measured
+// A RowJudgement is the judgement of one measurement. The table shows it, and the verdict of the run is made of it.
+type RowJudgement struct {
+	State  verdict.Limit // "" if there is nothing to judge
+	Remark string        // for the end of the row
+	Misses []string      // how the server missed the load of an open loop, or its levels
+	Gap    string        // what was asked for, but could not be measured
 }
 
 // JudgeRow judges a measurement.
-func (r *Result) JudgeRow(run Measurement) (v RowVerdict) {
+func (r *Result) JudgeRow(run Measurement) (v RowJudgement) {
 	x, spike := run.Result, run.Spike()
 	name, overloaded, missedLevel := "", "Overloaded: ", "Missed the service level "
 	if run.Phase != "" {
@@ -26,7 +27,7 @@ func (r *Result) JudgeRow(run Measurement) (v RowVerdict) {
 	}
 	switch {
 	case x.Invalid != "":
-		return RowVerdict{State: slo.Undecided, Remark: "no results: " + x.Invalid, Gap: "no results: " + x.Invalid}
+		return RowJudgement{State: verdict.Undecided, Remark: "no results: " + x.Invalid, Gap: "no results: " + x.Invalid}
 	case x.Offered == 0:
 		v.Gap = "no results: no transaction was due"
 	case spike != nil && spike.TooShort:
@@ -36,9 +37,9 @@ func (r *Result) JudgeRow(run Measurement) (v RowVerdict) {
 	levels := r.JudgeLevels(run)
 	for _, j := range levels {
 		switch j.State {
-		case slo.Missed:
+		case verdict.Miss:
 			missed = append(missed, j.Detail)
-		case slo.Undecided:
+		case verdict.Undecided:
 			unproven = append(unproven, j.Detail)
 		}
 	}
@@ -61,13 +62,13 @@ func (r *Result) JudgeRow(run Measurement) (v RowVerdict) {
 	}
 	switch {
 	case v.Misses != nil:
-		v.State = slo.Missed
+		v.State = verdict.Miss
 	case v.Remark != "" || v.Gap != "":
-		v.State = slo.Undecided
+		v.State = verdict.Undecided
 	case unproven != nil:
-		v.State, v.Remark, v.Gap = slo.Undecided, "not judged: "+unproven[0], "not judged: "+unproven[0]
+		v.State, v.Remark, v.Gap = verdict.Undecided, "not judged: "+unproven[0], "not judged: "+unproven[0]
 	case len(levels) > 0:
-		v.State, v.Remark = slo.Held, "holds"
+		v.State, v.Remark = verdict.Pass, "holds"
 	}
 	return v
 }
@@ -90,9 +91,9 @@ func (r *Result) JudgeLevels(run Measurement) []slo.Judgement {
 		j := l.Judge(latency, failed)
 		switch {
 		case x.Invalid != "":
-			j.State, j.Detail = slo.Undecided, x.Invalid
+			j.State, j.Detail = verdict.Undecided, x.Invalid
 		case latency.Count()+failed+x.Dropped+x.Skipped == 0: // the mix has not drawn the script
-			j.State, j.Detail = slo.Undecided, "no transaction of "+l.Script+" was due"
+			j.State, j.Detail = verdict.Undecided, "no transaction of "+l.Script+" was due"
 		}
 		all = append(all, j)
 	}
@@ -115,7 +116,7 @@ func (r *Result) missedImpliedLevels(run Measurement) []slo.Judgement {
 func JudgeErrors(scripts []loadtest.KindResult) (missed []slo.Judgement) {
 	for _, k := range scripts {
 		l := slo.Level{Text: k.Name + " errors < 1%", Script: k.Name, Statistic: "errors", Share: 0.01}
-		if j := l.Judge(k.Latency, k.Failed); j.State == slo.Missed {
+		if j := l.Judge(k.Latency, k.Failed); j.State == verdict.Miss {
 			missed = append(missed, j)
 		}
 	}

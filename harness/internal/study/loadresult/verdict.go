@@ -9,46 +9,47 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/serverusage"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
-// A Verdict is the judgement of a whole run. All outputs take their headline and the exit status from it.
-type Verdict struct {
+// A Summary is the judgement of a whole run. All outputs take their headline and the exit status from it.
+type Summary struct {
 	Status   int
-	State    slo.State // Undecided also for a run that passes with a warning
+	State    verdict.Limit // Undecided also for a run that passes with a warning
 	Headline string
 	Problems []string // all that went wrong, the worst first
 }
 
 // Detail returns the problems apart from the headline.
-func (v Verdict) Detail() string {
+func (v Summary) Detail() string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(v.Problems), func(p string) bool { return p == v.Headline }), "; ")
 }
 
-// Verdict judges the run by its rows and checks. An interrupt takes precedence. Otherwise wrong results fail a run even if it has no figures.
-func (r *Result) Verdict() Verdict {
+// Summary judges the run by its rows and checks. An interrupt takes precedence. Otherwise wrong results fail a run even if it has no figures.
+func (r *Result) Verdict() Summary {
 	wrong, misses, gaps := r.CorrectnessErrors(), r.misses(), r.gaps()
 	problems := slices.Concat(wrong, misses, gaps, r.warnings())
 	switch {
 	case r.stoppedBy(Interrupted):
-		return Verdict{cli.StatusInterrupted, slo.Undecided, "The run was interrupted: its results are incomplete.", problems}
+		return Summary{cli.StatusInterrupted, verdict.Undecided, "The run was interrupted: its results are incomplete.", problems}
 	case len(wrong) > 0 || r.stoppedBy(MissedLevel):
-		return Verdict{cli.StatusMiss, slo.Missed, problems[0], problems}
+		return Summary{cli.StatusMiss, verdict.Miss, problems[0], problems}
 	case r.stoppedBy(LostGenerator):
-		return Verdict{cli.StatusMissing, slo.Undecided, "The run was stopped: a generator is lost.", []string{r.Stopped.Text}}
+		return Summary{cli.StatusMissing, verdict.Undecided, "The run was stopped: a generator is lost.", []string{r.Stopped.Text}}
 	case r.stoppedBy(LostHost):
-		return Verdict{cli.StatusMissing, slo.Undecided, "The results are incomplete: a host is lost.", []string{r.Stopped.Text}}
+		return Summary{cli.StatusMissing, verdict.Undecided, "The results are incomplete: a host is lost.", []string{r.Stopped.Text}}
 	case r.Stopped != nil:
-		return Verdict{cli.StatusMissing, slo.Missed, "The run was stopped: its first transactions all failed.", []string{r.Stopped.Text}}
+		return Summary{cli.StatusMissing, verdict.Miss, "The run was stopped: its first transactions all failed.", []string{r.Stopped.Text}}
 	case !r.HasFigures():
-		return Verdict{cli.StatusMissing, slo.Undecided, "There are no results.", problems}
+		return Summary{cli.StatusMissing, verdict.Undecided, "There are no results.", problems}
 	case len(misses) > 0:
-		return Verdict{cli.StatusMiss, slo.Missed, problems[0], problems}
+		return Summary{cli.StatusMiss, verdict.Miss, problems[0], problems}
 	case len(gaps) > 0:
-		return Verdict{cli.StatusMissing, slo.Undecided, problems[0], problems}
+		return Summary{cli.StatusMissing, verdict.Undecided, problems[0], problems}
 	case len(problems) > 0:
-		return Verdict{cli.StatusOK, slo.Undecided, problems[0], problems}
+		return Summary{cli.StatusOK, verdict.Undecided, problems[0], problems}
 	}
-	return Verdict{cli.StatusOK, slo.Held, r.successSentence(), nil}
+	return Summary{cli.StatusOK, verdict.Pass, r.successSentence(), nil}
 }
 
 // CorrectnessErrors returns the violations that no load excuses: failed checks, internal errors, faults that went wrong or did not heal,

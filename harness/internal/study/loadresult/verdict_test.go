@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/datacheck"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/serverusage"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
 // The headline and the exit status never contradict the rows and the checks, whatever has gone wrong.
@@ -33,7 +34,7 @@ func TestVerdictAgreesWithRows(t *testing.T) {
 		if level, err := slo.Parse([]string{"none", "p99 < 1s", "p99 < 1s", "p50 < 1ms", "errors < 1%"}[random.IntN(5)]); err == nil {
 			r.Load.Levels = slo.Levels{level}
 		}
-		rows := map[slo.State]int{}
+		rows := map[verdict.Limit]int{}
 		for i := range 1 + random.IntN(3) {
 			m := samples[random.IntN(len(samples))]
 			m.Result = new(*m.Result)
@@ -45,27 +46,27 @@ func TestVerdictAgreesWithRows(t *testing.T) {
 			rows[r.JudgeRow(m).State]++
 		}
 		v, check := r.Verdict(), r.Checks[0].Judgement().State
-		isWrong, about := check == slo.Missed || r.InternalError != "", fmt.Sprintf("%+v, rows %v", v, rows)
+		isWrong, about := check == verdict.Miss || r.InternalError != "", fmt.Sprintf("%+v, rows %v", v, rows)
 		seen[v.Status]++
 
 		require.NotEmpty(t, v.Headline)
-		require.Equal(t, v.State == slo.Held, v.Problems == nil && v.Status == cli.StatusOK, about)
+		require.Equal(t, v.State == verdict.Pass, v.Problems == nil && v.Status == cli.StatusOK, about)
 		if v.Status == cli.StatusMiss {
-			require.True(t, isWrong || rows[slo.Missed] > 0, about)
+			require.True(t, isWrong || rows[verdict.Miss] > 0, about)
 			require.Contains(t, v.Problems, v.Headline)
 		}
 		if isWrong {
 			require.Equal(t, cli.StatusMiss, v.Status, about)
 		}
 		// A curve is meant to miss at high loads, but then it needs a load that holds.
-		if excused := r.Load.IsCurve() && r.highestSustained() != nil; check != slo.Held || rows[slo.Missed] > 0 && !excused {
+		if excused := r.Load.IsCurve() && r.highestSustained() != nil; check != verdict.Pass || rows[verdict.Miss] > 0 && !excused {
 			require.NotZero(t, v.Status, about)
 		}
-		if !r.Load.IsCurve() && rows[slo.Undecided] > 0 {
+		if !r.Load.IsCurve() && rows[verdict.Undecided] > 0 {
 			require.NotZero(t, v.Status, about)
 		}
-		if v.State == slo.Held && r.Load.Levels != nil {
-			require.Positive(t, rows[slo.Held], about)
+		if v.State == verdict.Pass && r.Load.Levels != nil {
+			require.Positive(t, rows[verdict.Pass], about)
 		}
 	}
 	require.Greater(t, min(seen[cli.StatusOK], seen[cli.StatusMiss], seen[cli.StatusMissing]), 50, seen)
@@ -92,7 +93,7 @@ func TestFailuresWithoutALevelAreAMiss(t *testing.T) {
 func TestSuspectedLeakHasNoStatusZero(t *testing.T) {
 	for reason, want := range map[string]int{"leak": cli.StatusMissing, serverusage.CacheReason: cli.StatusOK} {
 		r := resultOf(randomOperations(rand.New(rand.NewPCG(1, 2)), 100, 1, 0), 1, 0, 1)
-		r.Growth = []serverusage.GrowthReport{{Server: "node 1", Findings: []artifact.Finding{{Reason: reason, Text: "the heap grows"}}}}
+		r.Growth = []serverusage.GrowthReport{{Server: "node 1", Findings: []artifact.Observation{{Reason: reason, Text: "the heap grows"}}}}
 		require.Equal(t, want, r.Verdict().Status, reason)
 	}
 }

@@ -6,11 +6,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/phantomdb/phantomdb/harness/internal/drive/schedule"
-	"github.com/phantomdb/phantomdb/harness/measure"
-
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
+	"github.com/phantomdb/phantomdb/harness/internal/drive/schedule"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
+	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
 // ProbedTransactions is the number of first transactions that must all fail to end a run. A load in which nine of ten fail by chance

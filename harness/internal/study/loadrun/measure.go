@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/replay"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/schedule"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/serverusage"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
 )
 
@@ -99,7 +99,7 @@ func (r *Run) measureCurve(ctx context.Context, w *loadtest.Workload) {
 		}
 		r.follow(w, schedule.Phase{Rate: loadtest.FormatRate(rate), Length: cfg.Length})
 		m := loadresult.Measurement{Load: fmt.Sprintf("%g", share), Length: cfg.Length, Result: r.clients.offer(ctx, w, schedule.Poisson(rate, cfg.Length))[0]}
-		if r.add(m); cfg.StopsOnMiss && res.JudgeRow(m).State == slo.Missed {
+		if r.add(m); cfg.StopsOnMiss && res.JudgeRow(m).State == verdict.Miss {
 			return
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/dbserver"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/schedule"
 	"github.com/phantomdb/phantomdb/harness/internal/explain/bottleneck"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
 )
 
@@ -36,7 +36,7 @@ func (r *Run) profile(ctx context.Context, measure func()) {
 	load := r.loadSince(begin, before)
 	for _, run := range res.Measurements {
 		x := run.Result
-		if load.IsAtLimit = load.IsAtLimit || x.Lag == nil || res.JudgeRow(run).State == slo.Missed; x.Invalid != "" {
+		if load.IsAtLimit = load.IsAtLimit || x.Lag == nil || res.JudgeRow(run).State == verdict.Miss; x.Invalid != "" {
 			load.Late = x.Invalid
 		}
 		load.IsClosedLoop = x.Lag == nil

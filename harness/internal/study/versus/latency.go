@@ -6,9 +6,8 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
-
 	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
