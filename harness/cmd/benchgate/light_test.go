@@ -22,6 +22,7 @@ var modules = []string{
 	"github.com/google/pprof",
 	"golang.org/x/perf",
 	"golang.org/x/sys",
+	"golang.org/x/term",
 	"golang.org/x/text", // decodes UTF-16
 }
 

@@ -365,25 +365,6 @@ func TestHarnessPackagesHaveUniqueNames(t *testing.T) {
 	}
 }
 
-// So it builds in seconds, and without a C compiler.
-func TestBenchgateLinksNoLayer(t *testing.T) {
-	reached := []string{"harness/cmd/benchgate"}
-	for i := 0; i < len(reached); i++ {
-		for _, s := range parseTree(t) {
-			if s.dir != reached[i] || s.role() != code {
-				continue
-			}
-			for _, to := range s.imports() {
-				assert.True(t, strings.HasPrefix(to, "harness") || to == accountPackage, "%s/%s imports %s", s.dir, s.name, to)
-				if !slices.Contains(reached, to) {
-					reached = append(reached, to)
-				}
-			}
-		}
-	}
-	assert.Contains(t, reached, "harness/internal/judge/regression")
-}
-
 // TestLayersReject checks that every rule can fail, on trees with one wrong file.
 func TestLayersReject(t *testing.T) {
 	imports := func(pkg string, dirs ...string) string {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -10,6 +9,8 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
+
+	"golang.org/x/term"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
 )
@@ -30,24 +31,20 @@ type Console struct {
 // NewConsole returns a console for files. Only terminals get escape sequences, and no colours if NO_COLOR is
 // set (no-color.org).
 func NewConsole(in io.Reader, out, err *os.File, getenv func(string) string) *Console {
-	return &Console{
-		In: in, Out: out, Err: err, Getenv: getenv,
-		colour: isTerminal(out) && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb",
-		Live:   isTerminal(err) && getenv("TERM") != "dumb",
-		Width:  terminalWidth(err),
-		GoTest: ExecGo, Program: ExecProgram,
+	c := &Console{In: in, Out: out, Err: err, Getenv: getenv, GoTest: ExecGo, Program: ExecProgram}
+	c.allowEscapes(term.IsTerminal(int(out.Fd())), term.IsTerminal(int(err.Fd())))
+	columns, _, _ := term.GetSize(int(err.Fd())) // a line that wraps could not be overwritten
+	c.Width = columns
+	if columns <= 0 {
+		c.Width = 80
 	}
+	return c
 }
 
-// isTerminal reports whether f is a terminal or another character device.
-func isTerminal(f *os.File) bool {
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
-}
-
-// terminalWidth returns the number of columns of f, or the usual number if it is unknown. A line that wraps could not be overwritten.
-func terminalWidth(f *os.File) int {
-	return cmp.Or(columnsOf(f), 80)
+func (c *Console) allowEscapes(isOutTerminal, isErrTerminal bool) {
+	isDumb := c.Getenv("TERM") == "dumb"
+	c.colour = isOutTerminal && !isDumb && c.Getenv("NO_COLOR") == ""
+	c.Live = isErrTerminal && !isDumb
 }
 
 // A Paint is a colour, given by its escape sequence.

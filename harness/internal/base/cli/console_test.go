@@ -19,19 +19,19 @@ func TestColoursAreForTerminals(t *testing.T) {
 	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
 	require.NoError(t, err)
 	defer null.Close()
-	if !isTerminal(null) {
-		t.Skip("no device of characters to ask")
-	}
 	env := map[string]string{}
-	getenv := func(name string) string { return env[name] }
-	c = NewConsole(nil, null, null, getenv)
-	require.True(t, c.colour)
+	c = NewConsole(nil, null, null, func(name string) string { return env[name] })
+	require.False(t, c.Live, "a device is not always a terminal")
+	require.Equal(t, 80, c.Width)
+
+	c.allowEscapes(true, true)
 	require.Equal(t, "\x1b[31mx\x1b[0m", c.Paint(Red, "x"))
 	require.Equal(t, "x", c.Paint(Plain, "x"))
 	env["NO_COLOR"] = "1"
-	require.False(t, NewConsole(nil, null, null, getenv).colour)
-	require.True(t, NewConsole(nil, null, null, getenv).Live, "NO_COLOR is about colours")
+	c.allowEscapes(true, true)
+	require.False(t, c.colour)
+	require.True(t, c.Live, "NO_COLOR is about colours")
 	env = map[string]string{"TERM": "dumb"}
-	require.False(t, NewConsole(nil, null, null, getenv).colour)
-	require.False(t, NewConsole(nil, null, null, getenv).Live)
+	c.allowEscapes(true, true)
+	require.False(t, c.colour || c.Live)
 }

@@ -16,6 +16,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"golang.org/x/text/encoding/charmap"
+
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfile"
 )
 
@@ -211,7 +213,7 @@ func (l *Log) readRecord() (*record, error) {
 func parseJSON(text []byte) *record {
 	r, isUTF8 := new(record), utf8.Valid(text)
 	if !isUTF8 {
-		text = decodeLatin1(text)
+		text, _ = charmap.ISO8859_1.NewDecoder().Bytes(text) // it decodes any byte
 	}
 	if json.Unmarshal(text, r) != nil {
 		return nil
@@ -220,33 +222,12 @@ func parseJSON(text []byte) *record {
 		return r
 	}
 	for _, field := range []*string{&r.User, &r.Database, &r.Message, &r.Detail, &r.Statement} {
-		var ok bool
-		if *field, ok = encodeLatin1(*field); !ok {
+		var err error
+		if *field, err = charmap.ISO8859_1.NewEncoder().String(*field); err != nil {
 			return nil
 		}
 	}
 	return r
-}
-
-// decodeLatin1 converts Latin-1 to UTF-8. Package charmap would compile the tables of all its encodings for that.
-func decodeLatin1(latin1 []byte) []byte {
-	text := make([]byte, 0, len(latin1))
-	for _, b := range latin1 {
-		text = utf8.AppendRune(text, rune(b))
-	}
-	return text
-}
-
-// encodeLatin1 converts UTF-8 to Latin-1, and reports whether that has all the characters.
-func encodeLatin1(text string) (string, bool) {
-	latin1 := make([]byte, 0, len(text))
-	for _, r := range text {
-		if r > 0xff {
-			return "", false
-		}
-		latin1 = append(latin1, byte(r))
-	}
-	return string(latin1), true
 }
 
 // open opens a file, which may be compressed or in UTF-16.
