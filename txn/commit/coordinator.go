@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 )
 
 // A phase is what a Coordinator waits for.
@@ -224,44 +225,66 @@ func (c *Coordinator) handleReply(i int, reply Reply) {
 	}
 }
 
-// handlePrepareReply marks a part as prepared, and proceeds to commit after the last one. A refusal aborts the
-// transaction. If the part reports it as committed already, the intents are resolved. A Blocked reply changes nothing.
+// handlePrepareReply processes the answer of a part to its Prepare. After the last part is prepared it chooses the commit
+// timestamp, and asks the anchor to commit or the driver to refresh the reads.
 func (c *Coordinator) handlePrepareReply(p *part, r PrepareReply) {
+	if invariant.Enabled && c.acked {
+		invariant.Always(false, "%v still prepares, but was acknowledged as %v", c.plan.Txn.Key, c.outcome)
+	}
+
+	// 1. Only Prepared brings the commit nearer.
 	switch r.Answer {
 	case Prepared:
 		p.prepared = true
 		c.latest = max(c.latest, r.TS)
-		if !slices.ContainsFunc(c.parts, func(p part) bool { return !p.retired && !p.prepared }) {
-			c.commitPrepared()
-		}
 	case Done:
+		// A recovery has found all intents and committed. Its timestamp holds, because versions may have it already.
 		c.resolveParts(Outcome{Status: Committed, TS: r.TS})
+		return
 	case Refused:
 		if r.Final && r.Clean {
-			p.resolved = true // the part has no intents and will never have any
+			// The part has no intents and will never have any, so it needs no tombstones either.
+			p.resolved = true
 		}
+		// Unless the refusal is final, another copy of the request may write the intents, or may have done so. A recovery could
+		// then commit a transaction that the client was told had aborted.
 		c.abort(r.Reason, r.Final)
-	case Blocked:
-		// The part stays unprepared, and the next Retry sends the request again.
+		return
+	default:
+		// Blocked. The part stays unprepared, and the next Retry sends the request again.
+		return
 	}
-}
 
-// commitPrepared chooses the commit timestamp after all parts are prepared, and asks the anchor to commit. If the
-// timestamp is above Plan.TS and the plan is not Floating, it asks the driver to refresh the reads instead.
-func (c *Coordinator) commitPrepared() {
+	// 2. Wait for all parts: one that is missing may still refuse. A retired part gets no more answers, and the parts that
+	// replace it have its keys.
+	if slices.ContainsFunc(c.parts, func(p part) bool { return !p.retired && !p.prepared }) {
+		return
+	}
+
+	// 3. Choose the timestamp. Each intent is above the earlier reads of its key, so a commit below one would change what these
+	// have seen. In one round a recovery derives the same timestamp: see Recovery.handleFound.
 	ts := max(c.latest, c.plan.TS)
 	if c.plan.Choose != nil {
-		ts = c.plan.Choose(ts)
-		c.latest = ts
+		// Readers have passed the intents, on the promise that the commit is above them.
+		chosen := c.plan.Choose(ts)
+		if invariant.Enabled && chosen < ts {
+			invariant.Always(false, "%v chooses to commit at %v, below %v", c.plan.Txn.Key, chosen, ts)
+		}
+		ts = chosen
+		c.latest = ts // for handleRefreshed
 	}
 	if ts > c.plan.TS && !c.plan.Floating {
-		// The transaction is not implicitly committed: a recovery would abort it. It commits only by an explicit
-		// decision.
+		// The reads are valid only up to Plan.TS, so a commit at ts could be a write skew. The transaction is not implicitly
+		// committed: a recovery would abort it. It commits only by an explicit decision, after the refresh.
 		c.phase = refreshing
 		c.out = append(c.out, Output{Kind: Refresh, TS: ts})
 		return
 	}
-	c.decideCommit(ts, c.plan.Protocol == OneRound)
+
+	// 4. Commit. In one round the Staging record and all intents are replicated, so every recovery commits too, and the client
+	// need not wait. In two phases there is no record yet, and a recovery may still abort the transaction first.
+	implicitlyCommitted := c.plan.Protocol == OneRound
+	c.decideCommit(ts, implicitlyCommitted)
 }
 
 // decideCommit asks the anchor to record the commit. If the transaction is implicitly committed, the outcome

@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 )
 
 // Local is what the leader of a shard knows about a transaction and the keys of a request while it holds the
@@ -96,45 +97,73 @@ func (l Local) cannotBegin(t id.Txn) bool { return l.Fenced || t.Start < l.Edge 
 // m has promises. It writes nothing if the transaction has committed (Done), cannot write here (Refused), or must wait
 // for another one (Blocked).
 func (l Local) Prepare(m Prepare, ts hlc.Timestamp) (Effect, PrepareReply) {
+	if invariant.Enabled && len(l.Keys) != len(m.Keys) {
+		invariant.Always(false, "%v prepares %d keys with the state of %d", m.Txn.Key, len(m.Keys), len(l.Keys))
+	}
+
+	// 1. The request may be late or repeated, so look for an outcome first.
 	switch l.Record.Status {
 	case Committed:
+		// The intents may be versions by now. New ones would apply the writes a second time.
 		return Effect{}, PrepareReply{Answer: Done, TS: l.Record.TS}
 	case Aborted:
+		// The anchor gets no tombstone, so only this record keeps an aborted transaction from staging again.
 		return l.refuse(l.Record.Reason, true)
 	}
-	ts = max(ts, m.TS)
-	latest, missing, buried := hlc.Timestamp(0), 0, false
+	var (
+		latest  hlc.Timestamp // of the transaction's intents
+		missing int           // keys without an intent
+		buried  bool
+	)
 	for _, k := range l.Keys {
+		if invariant.Enabled && k.hasIntent() {
+			invariant.Always(!k.Buried && k.Applied == 0, "a transaction has an intent beside its own tombstone or version")
+		}
 		if k.Applied != 0 {
+			// The record is in another shard, or was removed. But an intent becomes a version only after the commit.
 			return Effect{}, PrepareReply{Answer: Done, TS: k.Applied}
 		}
 		buried = buried || k.Buried
-		if latest = max(latest, k.Intent); k.Intent == 0 {
+		latest = max(latest, k.Intent)
+		if k.Intent == 0 {
 			missing++
 		}
 	}
 	stage := len(m.Promises) > 0 && l.Record.Status == Pending
 	if missing == 0 && !stage {
+		// An earlier request has done the work, and the transaction may be implicitly committed. So none of the refusals below
+		// applies. The intents keep their timestamps, from which a recovery may have derived the commit timestamp.
 		return Effect{}, PrepareReply{TS: latest}
 	}
-	// The transaction has no version at these keys, except perhaps one that was garbage-collected after the window
-	// passed its start. So a refusal below is final if its reason is permanent.
+
+	// 2. Refuse a transaction that may write nothing new here. After a final refusal the coordinator reports an abort without
+	// asking the anchor. So a refusal is final only if its reason is permanent, and the transaction cannot have committed.
 	switch {
 	case buried:
+		// A recovery or an abort relies on this intent never existing. It could complete an implicit commit.
 		return l.refuse(Prevented, true)
 	case m.Txn.Start < l.Edge:
+		// Its tombstones may have been removed. So may the versions that would prove a commit, so this is not final.
 		return l.refuse(TooOld, false)
 	case l.Fenced:
+		// A fence stands for a tombstone at every key. Inside the window, step 1 would have found the version of a commit.
 		return l.refuse(Fenced, true)
 	}
 	if r, stop := l.checkConflicts(); stop {
+		// An intent over another transaction's newer version or intent could lose that update.
 		return Effect{}, r
 	}
+
+	// 3. Write all missing intents and the record in one effect. A key that is refused for good then rules out all others, which
+	// a Final and Clean reply promises.
+	ts = max(ts, m.TS)
 	e := Effect{Lay: l.keysWhere(m.Keys, Key.hasNoIntent), LayTS: ts}
 	if stage {
+		// The record has m.TS, not ts: the transaction's reads are valid only up to there. A recovery compares the intents with it.
 		e.Put = Record{Status: Staging, TS: m.TS, Floating: m.Floating, Keys: m.Promises}
 	}
 	if missing > 0 {
+		// Only the timestamps of intents count, or the coordinator and a recovery would commit at different ones.
 		latest = max(latest, ts)
 	}
 	return e, PrepareReply{TS: latest}

@@ -302,20 +302,35 @@ func (r *reader) operation(prepared *preparedTables, writer id.Key) (o operation
 
 // checkCommand checks a command against the lease, fences, GC threshold and closed timestamp, and checks each operation in
 // a.ops. The verdict is Done if the command may be applied. It may raise the header's timestamp if the header allows it.
+//
+// The leaseholder has evaluated the command, but other commands may have entered the log before it. These checks cover the state
+// that no latch protects. They depend only on replicated state, so that all replicas reach the same verdict.
 func (a *applier) checkCommand(h *Header) (Answer, error) {
 	st := &a.state
+
+	// 1. Check the proposer and the writer.
 	switch {
 	case h.Lease != 0 && h.Lease != st.Lease:
+		// The present leaseholder knows nothing of this command's latches and locks. It may have served a read that the command
+		// would change, or a write that the command would overwrite.
 		return Answer{Verdict: Unleased}, nil
 	case h.Writer.Zero():
+		// The command begins nothing for a transaction. It may resolve the intents of a fenced or old one, which must stay possible.
 	case st.Fenced(h.Writer.Node, h.Writer.Epoch):
+		// Recovery reports a fenced transaction without a record as aborted, and leaves no tombstone. This check replaces it.
 		return Answer{Verdict: Fenced}, nil
 	case h.Writer.Start <= st.Threshold:
+		// The tombstones, record and versions that show the writer's outcome may be gone. A late request could revive an aborted
+		// transaction, or apply a committed one twice.
 		return Answer{Verdict: Expired}, nil
 	}
-	writes, adds := false, false
+
+	// 2. Check all operations before any is applied, so that a refused command changes nothing.
+	var writes, adds bool
 	for i := range a.ops {
 		o := &a.ops[i]
+		// Two more operations make versions, and may do so at a closed timestamp. For opResolve, the intent has kept followers from
+		// serving reads of the key. For opProvisional, the leaseholder makes the transaction commit above what is closed by now.
 		if o.kind == opWrite || o.kind == opIntent || o.kind == opFill {
 			writes = true
 			adds = adds || o.write.Kind == Add
@@ -324,17 +339,28 @@ func (a *applier) checkCommand(h *Header) (Answer, error) {
 			return Answer{Verdict: v}, nil
 		}
 		if o.kind == opDependency {
-			if there, err := a.versionExists(o); err != nil || !there {
+			// The writer has read this version before its commit. If that command was refused or lost, it was a dirty read.
+			if exists, err := a.versionExists(o); err != nil || !exists {
 				return Answer{Verdict: Missing}, err
 			}
 		}
 	}
+
+	// 3. Check the timestamp.
 	if writes && h.TS <= st.Closed {
+		// A follower may have served a read at the closed timestamp, and this write would change its result. The command's own
+		// h.Closed binds only later commands.
 		return Answer{TooLow, st.Closed}, nil
+	}
+	if invariant.Enabled && writes && h.TS <= st.Threshold {
+		// Garbage collection may have removed a later tombstone below the threshold, so a write there could revive a deleted row.
+		invariant.Always(false, "shard %d: a write at %v is not above the GC threshold %v", a.s.id, h.TS, st.Threshold)
 	}
 	if !adds {
 		return Answer{}, nil
 	}
+
+	// 4. Additions share their latches, so the leaseholder cannot know the value to which one adds. Only the order of the log shows it.
 	return a.checkAdditions(h)
 }
 

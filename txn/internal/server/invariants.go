@@ -7,6 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
+	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
@@ -54,6 +55,18 @@ func (s *Leaseholder) assertAboveClosed(key string, at hlc.Timestamp) {
 		if at <= c.At && c.Generation <= s.generation && c.Span.Contains(key) {
 			invariant.Always(s.CheckActive() != nil || s.store.State().Lease != s.lease,
 				"shard %d writes %q at %v, but shard %d has closed %v", s.r.Shard(), key, at, c.Shard, c.At)
+		}
+	}
+}
+
+// assertAboveVersions asserts that a commit at a timestamp is above each version that the evaluation has read and the commit replaces.
+// Otherwise the older version would hide the write. The store orders additions itself.
+func (l *evaluation) assertAboveVersions(w *protocol.WriteRequest, at hlc.Timestamp) {
+	for i := range w.Writes {
+		wr, v := &w.Writes[i], &l.latest[i]
+		replaces := wr.Kind != mvcc.Add && !v.Writer.Zero() // without a writer, v.TS is only an upper bound
+		if replaces && at <= v.TS {                         // the arguments cost more than the check
+			invariant.Always(false, "%v writes %q at %v, but %v has written it at %v", w.Txn.Key, wr.Key, at, v.Writer, v.TS)
 		}
 	}
 }

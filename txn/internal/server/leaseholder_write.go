@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/internal/shortcut"
 	"github.com/phantomdb/phantomdb/txn/latch"
@@ -238,16 +239,21 @@ func (s *Leaseholder) Commit(ctx context.Context, w *protocol.WriteRequest) (ts 
 	if err := s.awaitWritable(ctx); err != nil {
 		return 0, err
 	}
+
+	// 1. Latch the writes and the reads until the command is applied. Otherwise a read could pass between the choice of the
+	// timestamp and the new versions, and miss a write below its own timestamp. The cheapest way that fits the request wins.
 	spans := w.Spans // acquireGaps removes some
 	pushed := s.pushed.resume(w.Txn.Key, spans, w.Guards)
 	var h *requestLocks
 	if pushed != nil {
+		// The last try has kept its latches. New ones would wait for them.
 		h = &requestLocks{s: s, guard: pushed.guard, txn: w.Txn.Key, keys: pushed.locked, request: w}
 	} else if h, err = s.acquireGaps(ctx, w); err != nil {
 		return 0, err
 	}
 	var keys []string // nil in gaps, where no key has a version
-	if h == nil || (pushed != nil && !pushed.inGaps) {
+	inGaps := h != nil && (pushed == nil || pushed.inGaps)
+	if !inGaps {
 		keys = w.Keys()
 	}
 	if h == nil {
@@ -262,41 +268,66 @@ func (s *Leaseholder) Commit(ctx context.Context, w *protocol.WriteRequest) (ts 
 	}
 	defer func() {
 		if lowest := pushedTo(err); lowest != 0 {
+			// If the latches ended here, frequent reads would push every later try too.
 			writes := meta.Span{Start: w.Writes[0].Key, End: w.Writes[len(w.Writes)-1].Key + "\x00"}
 			h.keepLatches(&pushedRequest{inGaps: keys == nil, writes: writes, bytes: protocol.SizeOfAll(w.Writes), reads: latchedReads(spans, w.Guards), lowest: lowest})
 		}
 		h.releaseAfterCommit(err)
 	}()
-	latest := w.LatestTimestamp()
+
+	highest := w.LatestTimestamp()
 	for range MaxWriteTries {
-		pending := s.pendingDependencies(w) // before evaluate: a version that is no longer pending is in the store then
+		// 2. Read the state of the keys. The pending versions come first: a version that ceases to be pending in between is
+		// then in the store. In the other order both lookups could miss it.
+		pending := s.pendingDependencies(w)
 		l, err := s.evaluate(ctx, w.Txn, keys, w, pending)
 		if err != nil {
 			return 0, err
 		}
 		if keys == nil {
+			// The gaps were empty under their latches, so no key needs a lookup.
 			l.latest = make([]mvcc.Version, len(w.Writes))
 			l.Keys = make([]commit.Key, len(w.Writes))
 			l.areKeysNew = true
 		}
 		if ts, err := l.previousResult(w); ts != 0 || err != nil {
+			// An earlier request has committed, and a second command would write twice. Or a recovery has reported the
+			// transaction as aborted. Or another transaction has written a key first, and its update would be lost.
 			return ts, err
 		}
 		if err := cmp.Or(l.checkDependencies(w), s.checkReceipt(w.Receipt)); err != nil {
+			// A write builds on a version that was aborted or overwritten. Or the node that forwarded the transaction no
+			// longer expects this try to commit, and may run it again.
 			return 0, err
 		}
+
+		// 3. Choose the timestamp. It is above all reads of the keys by others, which must stay repeatable, and above the
+		// closed timestamp, at which followers read.
 		var at hlc.Timestamp
-		if pushed != nil { // the latches have kept out all reads and writes since
+		if pushed != nil {
+			// The latches have kept out all reads and writes since pushed.lowest was chosen. Only the closed timestamp rises
+			// without a latch.
 			at = max(w.At, pushed.lowest, s.store.State().Closed.Next())
 		} else {
 			at = s.lowestTimestamp(w, &l)
 		}
-		if at > latest {
+		if invariant.Enabled {
+			l.assertAboveVersions(w, at)
+		}
+		if at > highest {
+			// The transaction has reads that this shard cannot validate, and they are valid only up to highest. A later
+			// commit could be a write skew, so the client must validate them again.
 			return 0, &protocol.Refusal{Reason: protocol.Pushed, TS: at}
 		}
+
+		// 4. Validate the reads and locks in this shard. That also records the reads at the commit timestamp, so they stay
+		// valid after the latches end.
 		if err := s.validate(ctx, w, at); err != nil {
 			return 0, err
 		}
+
+		// 5. Replicate. The command carries the lease number, so a deposed leaseholder cannot commit, and the lease needs no
+		// check here. Waiters get their locks once the command has a log index: their commands follow it, and depend on it.
 		var releasable []string
 		if len(h.keys) > 0 {
 			releasable = s.keysWithWaiters(w)
@@ -304,9 +335,12 @@ func (s *Leaseholder) Commit(ctx context.Context, w *protocol.WriteRequest) (ts 
 		c := s.commitCommand(w, at, pending)
 		a, err := s.proposeWithRiders(ctx, consensus.Command{Data: c, Placed: func() { h.releaseEarly(w, at, releasable) }}, h)
 		if err != nil {
+			// If the command may still be applied, proposeFor keeps the latches until then, or ends the lease.
 			return 0, err
 		}
 		if a.Verdict == mvcc.TooLow {
+			// A command that was ahead in the log has closed the timestamp, or has added to a counter at or above it. This
+			// command had no effect. The reads are valid only up to at, so a later timestamp needs all steps again.
 			if err := h.raiseTimestamp(w, a); err != nil {
 				return 0, err
 			}
@@ -315,8 +349,14 @@ func (s *Leaseholder) Commit(ctx context.Context, w *protocol.WriteRequest) (ts 
 		if err := s.writeRefusal(ctx, a, w); err != nil {
 			return 0, err
 		}
+		if invariant.Enabled && a.TS > at {
+			// The store has raised the timestamp above the last version of a counter. Nothing may rely on the lower one.
+			invariant.Always(a.TS <= highest && !w.HasReadsToValidate(), "%v commits at %v, but has validated its reads at %v", w.Txn.Key, a.TS, at)
+			invariant.Always(len(h.released) == 0, "%v commits at %v, but has published its versions at %v", w.Txn.Key, a.TS, at)
+		}
 		return max(at, a.TS), nil
 	}
+	// Each command was refused, so the client may safely run the transaction again.
 	return 0, &protocol.Refusal{Reason: protocol.Conflict, Key: w.Writes[0].Key, TS: w.At}
 }
 
