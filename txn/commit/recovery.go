@@ -7,6 +7,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
+	"github.com/phantomdb/phantomdb/txn/internal/invariant"
 )
 
 // A Hint is what the caller knows about a transaction that needs recovery.
@@ -190,17 +191,30 @@ func (r *Recovery) handleRecord(rec Record) {
 	}
 }
 
-// handleFound processes the state of promised keys. A single missing intent suffices to propose an abort: the transaction
-// cannot have committed, unless its intent was resolved long ago, and then the anchor answers the proposal with that
-// outcome. A version proves the commit, and the intents are resolved at once. When all keys have intents it proposes a
-// commit, or an abort if one is later than a record that is not Floating.
+// handleFound processes the state of promised keys, and finds out whether a Staging transaction is implicitly committed.
+// The coordinator may be alive, and may have acknowledged the commit. So both must derive the same outcome and timestamp
+// from the same intents: see Coordinator.handlePrepareReply.
 func (r *Recovery) handleFound(keys []Found) {
+	if invariant.Enabled {
+		invariant.Always(r.record.Status == Staging, "the recovery of %v checks the promises of a record that is %v", r.txn.Key, r.record.Status)
+	}
+
+	// 1. One key without an intent settles the question, so the other shards need not answer.
 	for _, k := range keys {
 		switch k.What {
 		case Applied:
+			// An intent becomes a version only after the anchor has recorded the commit, and at its timestamp. So the outcome
+			// is certain without a decision.
+			if invariant.Enabled {
+				lowest := max(r.record.TS, r.latest)
+				invariant.Always(k.TS >= lowest, "%v has a version of %q at %v, below its record or an intent at %v", r.txn.Key, k.Key, k.TS, lowest)
+			}
 			r.resolveIntents(Outcome{Status: Committed, TS: k.TS})
 			return
 		case Missing:
+			// The shard refuses this intent from now on, so a late Prepare cannot complete the commit. The abort is only a
+			// proposal: the intent may have become a version that was garbage-collected. The anchor then has decided already,
+			// and refuses.
 			r.decide(Outcome{Status: Aborted, Reason: Prevented})
 			return
 		case Present:
@@ -209,14 +223,23 @@ func (r *Recovery) handleFound(keys []Found) {
 		}
 	}
 	if !r.allAnswered() {
+		// Another key may lack its intent, and a commit would apply only a part of the transaction.
 		return
 	}
+
+	// 2. All intents exist. The anchor records the outcome before any of them is resolved, so that the first decision holds for
+	// the coordinator and all recoveries.
 	switch {
 	case r.latest <= r.record.TS:
+		// No intent was pushed, so the reads are valid. The client may have its acknowledgement, and an abort would lose the writes.
 		r.decide(Outcome{Status: Committed, TS: r.record.TS})
 	case r.record.Floating:
+		// An intent was pushed, but the intents keep other writers from all that the transaction has read. The coordinator
+		// acknowledges this case too, at the same timestamp.
 		r.decide(Outcome{Status: Committed, TS: r.latest})
 	default:
+		// An intent was pushed above the validated reads, which only the coordinator knows and can refresh. A commit could be a
+		// write skew. The abort loses nothing: here the coordinator acknowledges only what the anchor has recorded.
 		r.decide(Outcome{Status: Aborted, Reason: Prevented})
 	}
 }
