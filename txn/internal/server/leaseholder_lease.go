@@ -26,46 +26,75 @@ func (s *Leaseholder) acquireLease(old *Leaseholder) {
 
 // beginLease writes the lease to the shard's log, and restores the state that reads and writes need: the
 // caches of read and write timestamps, and locks. old is this node's previous lease of the shard, nil if it has
-// none.
+// none. No request runs under the lease before beginLease returns.
 func (s *Leaseholder) beginLease(old *Leaseholder) error {
+	// 1. Wait until this node can take over.
 	if old != nil {
-		<-old.ready // the old lease has ended; its reads do not change after this
+		// The old lease has ended, but its beginLease may still be running, and set the cache of reads that step 4 inherits.
+		<-old.ready
 	}
 	if !s.p.monitor.HasClockWitness(s.ctx, s.r) {
+		// A clock that is far ahead would close timestamps in the future, and a closed timestamp never falls.
 		return errLeaseEnded
 	}
 	if _, applied := s.r.Node().Host().Lease(consensus.GroupID(s.r.Shard())); !applied && s.p.CanFence() {
-		// The entry that names the last lock table may not be applied here yet.
+		// The entry that names the last lock table may not be applied here yet. Without it the locks would be lost, and
+		// their holders aborted.
 		if s.r.Node().Host().ReadIndex(s.ctx, consensus.GroupID(s.r.Shard())) != nil {
 			return errLeaseEnded
 		}
 	}
+
+	// 2. Fetch the locks and the last read of the previous lease, and write this lease to the log. Each command of an earlier
+	// lease is then applied here already, or will be refused. So no write that this leaseholder has not latched can appear.
 	st := s.store.State()
 	lastRead := s.askLastRead(st, old)
 	data, err := s.r.Propose(s.ctx, s.generation, s.leaseCommand(st))
 	if errors.Is(err, consensus.ErrUnknown) {
-		return errLeaseEnded // the lease number is not used
+		// The command may still be applied. That does no harm: nothing is evaluated under this number, and the next attempt
+		// has a higher one. So the waiting requests certainly had no effect. neverBegan stays false, because the log may come
+		// to name this lock table, and its locks then need a new leaseholder.
+		return errLeaseEnded
 	}
-	if s.neverBegan = err != nil; err != nil {
+	if err != nil {
+		s.neverBegan = true
 		return err
 	}
-	if a, err := mvcc.ParseAnswer(data); err != nil || a.Verdict != mvcc.Done {
-		s.neverBegan = err == nil
+	a, err := mvcc.ParseAnswer(data)
+	if err != nil {
+		// The command may have taken effect, as above.
 		return errors.Join(errLeaseEnded, err)
+	}
+	if a.Verdict != mvcc.Done {
+		// Another lease has begun since st, or has a higher number. It may have granted the fetched locks to others, or served
+		// reads above lastRead.
+		s.neverBegan = true
+		return errLeaseEnded
 	}
 	if invariant.Enabled {
 		s.assertSoleLease(old, st)
 	}
-	if err := s.p.monitor.AwaitStoredTime(s.ctx, max(s.p.lastWritten(s.store.State()), s.p.closed.highest())); err != nil { // all earlier commands are applied by now
+
+	// 3. Let the clock catch up with the shard. Steps 4 and 5 bound earlier reads and writes by this clock, and after a restart it may
+	// be behind them. The state is read again, because only now does it have all earlier commands.
+	stored := max(s.p.lastWritten(s.store.State()), s.p.closed.highest())
+	if err := s.p.monitor.AwaitStoredTime(s.ctx, stored); err != nil {
 		return err
 	}
+
+	// 4. Stay above the reads of earlier leases. A write below one of them would change a snapshot that a transaction has read.
 	if err := s.inheritReads(old, lastRead()); err != nil {
 		return err
 	}
 	s.holdWrites()
+
+	// 5. Track versions before the first request can write one. Validation trusts these caches, and would miss the conflict.
 	if err := s.trackWrites(); err != nil {
 		return err
 	}
+
+	// 6. Intents are replicated, but their locks may have been lost with the previous leaseholder. Without them another
+	// transaction could lock a key whose intent may still commit.
 	return s.restoreLocks()
 }
 
