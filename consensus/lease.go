@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -144,17 +145,33 @@ func (r *replica) mayCampaign(now time.Duration) bool {
 // campaignTransfer is the context by which Raft marks vote requests of a leadership transfer.
 const campaignTransfer = "CampaignTransfer"
 
-// mustRefuseVote reports whether support for a leader forbids an answer to a vote request. The
-// request of a leadership transfer proves that the leader's lease has ended, so it also withdraws
-// the support.
+// mustRefuseVote reports whether support for a leader forbids an answer to a vote request. That leader serves reads without a
+// message while its lease lasts, so they would miss the writes of a leader elected meanwhile. The request of a leadership
+// transfer can prove that the lease has ended, and then withdraws the support.
 func (r *replica) mustRefuseVote(m *pb.Message) bool {
-	if m.GetType() == pb.MsgVote && m.GetTerm() > r.fortification.term && string(m.GetContext()) == campaignTransfer {
-		if now := r.now(); now >= r.host.noVotesUntil || m.GetTerm() > r.term {
-			r.withdrawSupport()
-			return false
-		}
+	if r.fortification.term > r.term {
+		// After a restart, r.term is all that bounds the term of the forgotten support.
+		panic(fmt.Sprintf("consensus: group %d: a replica in term %d supports the leader of term %d", r.group, r.term, r.fortification.term))
 	}
-	return !r.mayCampaign(r.now())
+	now := r.now()
+
+	// A replica campaigns for a transfer only on a MsgTimeoutNow, and a leader ends its lease for the rest of its term before it
+	// sends one: see send. So the request proves that all leases of terms below its own have ended.
+	isTransfer := m.GetType() == pb.MsgVote && string(m.GetContext()) == campaignTransfer
+	hasForgottenSupport := now < r.host.noVotesUntil
+	switch {
+	case !isTransfer:
+		// The candidate has merely not heard from the leader, which may be alive.
+	case m.GetTerm() <= r.fortification.term:
+		// The request is late. It may be the one that has elected the supported leader, and says nothing about that lease.
+	case hasForgottenSupport && m.GetTerm() <= r.term:
+		// The same, after a restart: the replica may have supported the leader of any term up to its own.
+	default:
+		// The support protects no lease any more. It would not expire either, as long as the old leader's node is alive.
+		r.withdrawSupport()
+		return false
+	}
+	return !r.mayCampaign(now)
 }
 
 // endLease gives up the lease for the rest of the term.
