@@ -2,6 +2,7 @@ package shard
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/cluster/meta"
@@ -9,12 +10,21 @@ import (
 )
 
 // applySplit ends the span at c.Key, keeps the rest as a pendingSplit, and returns the new header. It writes both to the
-// store, and the answer to results[0]. It then calls Options.Fork and publishes the header. It returns nil if c names no
-// new shard, if c.Key is not strictly inside the span, or if the group is in a joint configuration.
+// store, and the answer to results[0]. It then calls Options.Fork and publishes the header. It returns nil if the split does
+// not fit. That verdict depends only on replicated state, so all replicas agree on it.
 func (m *Machine) applySplit(b *consensus.Batch, h *Header, c *Control, results []consensus.Result) (*Header, error) {
-	if c.Other == 0 || c.Key <= h.Span.Start || !h.Span.Contains(c.Key) {
+	// 1. Check the command.
+	if c.Other == 0 {
+		// A header uses 0 for no neighbour, so no shard would own the upper keys.
 		return nil, nil
 	}
+	if c.Key <= h.Span.Start || !h.Span.Contains(c.Key) {
+		// One half would be empty, or would take keys of another shard.
+		return nil, nil
+	}
+
+	// 2. Save the members, the sessions and the store's state as of this entry. A node may create its replica of the new shard
+	// after a restart, when this store has applied later commands, and all replicas must begin alike.
 	before, err := m.store.View()
 	if err != nil {
 		return nil, err
@@ -22,21 +32,42 @@ func (m *Machine) applySplit(b *consensus.Batch, h *Header, c *Control, results 
 	members, err := consensus.MembershipIn(before)
 	at := before.State()
 	var storeState []byte
-	if h, ok := before.(StatefulPart); ok && err == nil {
-		storeState, err = h.Held()
+	if part, ok := before.(StatefulPart); ok && err == nil {
+		storeState, err = part.Held()
 	}
 	_ = before.Close()
-	if err != nil || members.Joint {
+	if err != nil {
 		return nil, err
 	}
-	next, child := *h, *h
-	next.readLimit, child.readLimit = "", ""
-	next.Span.End, next.Right = c.Key, c.Other
-	next.Over, next.Carried, child.Over, child.Carried = c.Move, c.Move, c.Move, c.Move
+	if members.Joint {
+		// The new group inherits the configuration, and a consensus.Fork refuses a joint one. The keys would have no shard.
+		return nil, nil
+	}
+
+	// 3. Make both headers. In the new generation this shard refuses commands that were proposed for the whole span, which could
+	// write keys that it no longer owns. Both shards refuse late controls of this move and of earlier ones.
+	next := *h
 	next.Generation++
-	child.Shard, child.Span.Start = c.Other, c.Key
-	child.Generation, child.Parent, child.Born = next.Generation, h.Shard, next.Generation
+	next.Over = c.Move
+	next.Carried = c.Move
+	next.readLimit = "" // from now on the span itself keeps reads from the upper keys
+
+	child := next
+	child.Shard = c.Other
+	child.Span.Start = c.Key
+	child.Parent = h.Shard
+	child.Born = next.Generation
+
+	next.Span.End = c.Key
+	next.Right = c.Other
+	if !child.acceptsCommands() || !isApplied(&next, c) {
+		// No merge would thaw a frozen half, and a repeated proposal would be told that the split has failed.
+		return nil, fmt.Errorf("invariant violated: the split of %v at generation %d results in %v and %v", h, c.Generation, &next, &child)
+	}
 	results[0].Data = encodeHeaderAnswer(answerApplied, &next)
+
+	// 4. Store the narrowed span and the pending split in one batch. If a crash kept only the span, this node would never create
+	// its replica of the upper keys.
 	pending := &pendingSplit{header: &child, index: b.Index, term: b.Term, rows: hostRows(at.Rows), storeState: storeState, released: make(chan struct{})}
 	inner := m.withoutCommand(b, results, &next)
 	inner.Rows = append(inner.Rows, pending.encode()...)
@@ -48,8 +79,10 @@ func (m *Machine) applySplit(b *consensus.Batch, h *Header, c *Control, results 
 	if err != nil {
 		return nil, err
 	}
-	// The header comes last: other nodes conclude from it that the split was applied here, and
-	// whether a replica of the new shard may start empty.
+
+	// 5. Offer the new replica, and publish the header last: other nodes conclude from it that the split was applied here, and
+	// whether a replica of the new shard may start empty. Until then reads of the upper keys count as valid, so ShareWith waits
+	// before it takes these keys from the store.
 	pending.published.Add(1)
 	defer pending.published.Done()
 	if err := m.addPendingSplit(pending); err != nil {
