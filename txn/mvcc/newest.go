@@ -149,33 +149,55 @@ func (r *Reader) isOpen(key string, v *Version) bool {
 	return p != nil && p.covers(key) && p.Open()
 }
 
-// updateCache brings the cache up to date, after Pebble has committed the batch.
+// updateCache brings the row cache and the dead spans up to date. It runs after Pebble has committed the batch. In the other
+// order, a load that began in between would read the old version, and cache it for good.
 func (a *applier) updateCache() {
 	s := a.s
+	if invariant.Enabled && s.applied.Load() >= a.index {
+		// A reader that finds the batch applied trusts the cache, and would miss an acknowledged write.
+		invariant.Always(false, "shard %d: index %d is published before the row cache has it", s.id, a.index)
+	}
 	if s.e.rows == nil {
+		// A store without a row cache records no dead spans either.
 		return
 	}
+
+	// 1. Drop everything if the batch does not list the keys that it changes. After a merge, a known gap could reach beyond the
+	// old end of the shard, and hide absorbed rows. After a range deletion, the cache would return removed rows.
 	if a.absorbed || a.deletesRange {
 		s.dropCache()
 		return
 	}
+
+	// 2. Scans skip a dead span, so they would miss a new row in it.
 	s.dead.update(a)
 	if len(a.blocks)+len(a.staged) == 0 {
+		// No cached version has changed. Readers look for intents elsewhere, and the cache has no version at the keys of a
+		// large transaction that ends here. A Writer would only make the cursors give up their reads.
 		return
 	}
+
+	// 3. Report the keys under one lock, so that a scan of the cache sees all of the batch or none. Each report also cuts short
+	// the loads in progress, which may have read the older version.
 	w := s.cache.Write()
 	defer w.Close()
 	for _, b := range a.blocks {
+		// The keys of a block are not in a.staged, and its versions may be provisional, which no reader may see yet. The gaps
+		// between them go too, because they would report the new keys as absent.
 		if len(b.keys) > 0 {
 			w.Forget(slices.Min(b.keys), slices.Max(b.keys))
 		}
 	}
 	for i := range a.staged {
-		if key, v := a.staged[i].key, &a.staged[i].v; !IsAttachment(key) {
-			var kind rowcache.Kind
-			kind, a.value = cachedForm(a.value[:0], v)
-			w.Update(key, kind, uint64(v.TS), a.value)
+		staged := &a.staged[i]
+		if IsAttachment(staged.key) {
+			// Attachments are in another table, which loads do not read. In a known gap, one would appear to scans as a row.
+			continue
 		}
+		// A version that the cache cannot keep is reported too, as Uncached. Otherwise its predecessor would pass for the newest.
+		var kind rowcache.Kind
+		kind, a.value = cachedForm(a.value[:0], &staged.v)
+		w.Update(staged.key, kind, uint64(staged.v.TS), a.value)
 	}
 }
 
