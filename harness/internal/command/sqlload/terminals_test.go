@@ -21,7 +21,7 @@ import (
 // loadTerminals runs the terminals of orderentry in virtual time. Each script keeps its inputs, and has one statement in place of its
 // transaction: its name, terminal, warehouse and district.
 func loadTerminals(t *testing.T, s mockServer, args ...string) (string, *loadresult.Result) {
-	data, err := os.ReadFile("workload/standard/orderentry.load")
+	data, err := os.ReadFile("../../drive/workload/standard/orderentry.load")
 	require.NoError(t, err)
 	text := regexp.MustCompile(`\[(setup|rows|finish|checks)[^[]*`).ReplaceAllString(string(data), "")
 	text = regexp.MustCompile(`(?s)(\[script (\S+)\].*?)begin;[^[]*`).ReplaceAllString(text, "$1$2 :terminal :w :d ;\n")
