@@ -93,7 +93,7 @@ func runProbe(ctx context.Context, c *cli.Console, self *cli.Command, args []str
 	}
 	p.Run(ctx)
 	f := p.Findings()
-	if err := cli.Show(c, func() { f.write(c) }, config.json.Of(f.writeJSON)); err != nil {
+	if err := cli.Show(c, func() { f.document().Print(c) }, config.json.Of(f.writeJSON)); err != nil {
 		cli.Complain(c, "probe", err)
 		return cli.StatusBadInput
 	}

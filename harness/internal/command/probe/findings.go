@@ -12,6 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 )
 
 // A Findings is the result of a probe. Durations are in nanoseconds.
@@ -91,43 +92,40 @@ func (f *Findings) writeJSON(w io.Writer) error {
 	return enc.Encode(f)
 }
 
-// write prints the missed service levels, and then tables.
-func (f *Findings) write(c *cli.Console) {
-	for _, m := range f.Missed {
-		fmt.Fprintln(c.Out, c.Paint(cli.Red, "missed: ")+m)
+// document returns the missed service levels, the first as the headline, and then tables.
+func (f *Findings) document() *document.Document {
+	d := &document.Document{Headline: "all service levels held", Status: f.Status}
+	if f.Status == cli.StatusMissing {
+		d.Headline = "no read and no write was timed"
 	}
-	switch f.Status {
-	case cli.StatusOK:
-		fmt.Fprintln(c.Out, c.Paint(cli.Green, "all service levels held"))
-	case cli.StatusMissing:
-		fmt.Fprintln(c.Out, c.Paint(cli.Yellow, "no read and no write was timed"))
+	for i, level := range f.Missed {
+		if i == 0 {
+			d.Headline = "missed: " + level
+		} else {
+			d.Add(document.Toned(document.Bad, "missed: "+level))
+		}
 	}
-	number := func(n any) cli.Cell { return cli.Text(fmt.Sprint(n), cli.Plain) }
-	length := func(d time.Duration) cli.Cell { return cli.Text(cli.HumanTime(float64(d)), cli.Plain) }
-	kinds := cli.Table{Head: []string{"operation", "count", "p50", "p99", "max"}, Right: []bool{false, true, true, true, true}}
+	length := func(d time.Duration) string { return cli.HumanTime(float64(d)) }
+	kinds := &document.Table{Columns: append(document.Left("operation"), document.Right("count", "p50", "p99", "max")...)}
 	for _, k := range f.Kinds {
 		if k.Count > 0 {
-			kinds.Add(cli.Text(k.Kind, cli.Plain), number(k.Count), length(k.P50), length(k.P99), length(k.Max))
+			kinds.Add(document.Cells(k.Kind, fmt.Sprint(k.Count), length(k.P50), length(k.P99), length(k.Max))...)
 		}
 	}
-	nodes := cli.Table{Head: []string{"node", "done", "failed"}, Right: []bool{false, true, true}}
+	nodes := &document.Table{Columns: append(document.Left("node"), document.Right("done", "failed")...)}
 	for _, n := range f.Nodes {
-		nodes.Add(cli.Text(n.Name, cli.Plain), number(n.Done), number(n.Failed))
+		nodes.Add(document.Cells(n.Name, fmt.Sprint(n.Done), fmt.Sprint(n.Failed))...)
 	}
-	errs := cli.Table{Head: []string{"errors", "count", "last message"}, Right: []bool{false, true, false}}
+	errs := &document.Table{Columns: slices.Concat(document.Left("errors"), document.Right("count"), document.Left("last message"))}
 	for _, e := range f.Errors {
-		errs.Add(cli.Text(e.Class, cli.Plain), number(e.Count), cli.Text(strings.Join(strings.Fields(e.Last), " "), cli.Dim))
+		errs.Add(document.Cells(e.Class, fmt.Sprint(e.Count), strings.Join(strings.Fields(e.Last), " "))...)
 	}
-	for _, t := range []cli.Table{kinds, nodes, errs} {
-		if len(t.Rows) > 0 {
-			fmt.Fprintln(c.Out)
-			t.Write(c, c.Out)
-		}
-	}
+	d.Add(kinds, nodes, errs)
 	if f.Lag > 0 {
-		fmt.Fprintf(c.Out, "\nreads at other nodes were up to %s behind\n", cli.HumanTime(float64(f.Lag)))
+		d.Add(document.Sayf("reads at other nodes were up to %s behind", length(f.Lag)))
 	}
 	if f.Down > 0 {
-		fmt.Fprintf(c.Out, "\nno node served for %s\n", cli.HumanTime(float64(f.Down)))
+		d.Add(document.Sayf("no node served for %s", length(f.Down)))
 	}
+	return d
 }

@@ -66,7 +66,7 @@ func TestProbeDownTime(t *testing.T) {
 		f := p.Findings()
 		require.Equal(t, []classTally{{"40", 1, "ERROR: retry (SQLSTATE 40001)"}, {"connection", 3, "reset"}}, f.Errors)
 		var out clitest.Buffer
-		f.write(&cli.Console{Out: &out})
+		f.document().Print(&cli.Console{Out: &out})
 		require.Contains(t, out.String(), "no node served for 6 s\n")
 		require.Contains(t, out.String(), "missed: 4 of 6 operations failed, expected at most 1 %\n")
 	})
