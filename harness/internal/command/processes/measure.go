@@ -83,7 +83,7 @@ func (s *session) measureClusters(ctx context.Context, c *cli.Console) (err erro
 	}
 	defer s.generators.Close()
 	if len(s.generators) > 0 {
-		s.generators.Describe(c, c.Err, "generator")
+		s.generators.Describe(c, "generator")
 	}
 	if s.HasSQLLoad() {
 		if err := s.measureLayout(ctx, c); err != nil {

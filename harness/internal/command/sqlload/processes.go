@@ -36,7 +36,7 @@ func (p *arguments) startProcesses(ctx context.Context, c *cli.Console, start fa
 		return err
 	}
 	if p.stops = append(p.stops, p.Generators.Close); len(p.Generators) > 0 {
-		p.Generators.Describe(c, c.Err, "generator")
+		p.Generators.Describe(c, "generator")
 	}
 	switch {
 	case p.adapted != "":

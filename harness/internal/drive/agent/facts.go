@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"math"
 	"net"
 	"os"
@@ -17,6 +16,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/disk"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 )
 
 // Facts describe a host at the start of its agent.
@@ -104,22 +104,24 @@ func (f *Facts) Summary() string {
 		cli.HumanTime(float64(f.SyncTime)), cli.HumanTime(float64(f.RoundTrip)), f.ClockOffset.Round(time.Microsecond))
 }
 
-// Describe prints a table of the hosts' facts. role heads the column of their names.
-func (all Hosts) Describe(c *cli.Console, w io.Writer, role string) {
-	t := cli.Table{Head: []string{role, "address", "CPUs", "free disk", "sync", "round trip", "clock offset"}, Right: []bool{false, false, true, true, true, true, true}}
+// Describe prints a table of the hosts' facts on standard error, since it is no result. role heads the column of their names.
+func (all Hosts) Describe(c *cli.Console, role string) {
+	t := &document.Table{Columns: append(document.Left(role, "address"), document.Right("CPUs", "free disk", "sync", "round trip", "clock offset")...)}
 	for _, h := range all {
 		offset := "+" + cli.HumanTime(float64(h.ClockOffset))
 		if h.ClockOffset < 0 {
 			offset = "-" + cli.HumanTime(float64(-h.ClockOffset))
 		}
-		t.Add(cli.Cell{Text: h.Name}, cli.Cell{Text: h.Address}, cli.Cell{Text: fmt.Sprint(h.CPUs)},
-			cli.Cell{Text: textfmt.SI(float64(h.FreeBytes)) + "B " + h.FileSystem}, cli.Cell{Text: cli.HumanTime(float64(h.SyncTime))},
-			cli.Cell{Text: cli.HumanTime(float64(h.RoundTrip))}, cli.Cell{Text: offset})
+		t.Add(document.Cells(h.Name, h.Address, fmt.Sprint(h.CPUs), textfmt.SI(float64(h.FreeBytes))+"B "+h.FileSystem,
+			cli.HumanTime(float64(h.SyncTime)), cli.HumanTime(float64(h.RoundTrip)), offset)...)
 	}
-	t.Write(c, w)
+	blocks := []document.Block{t}
 	for _, names := range all.sharingMachines() {
-		fmt.Fprintf(w, "%s are on one machine, and may share its CPUs\n", strings.Join(names, ", "))
+		blocks = append(blocks, document.Sayf("%s are on one machine, and may share its CPUs", strings.Join(names, ", ")))
 	}
+	stderr := *c
+	stderr.Out = c.Err
+	document.Print(&stderr, blocks...)
 }
 
 // sharingMachines returns the names of the hosts of each machine that has several. Their rows in the table look like separate machines.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/query/backup"
 )
 
@@ -194,7 +195,7 @@ func listBackups(c *cli.Console, folder string) error {
 		return err
 	}
 	names, err := f.Names()
-	t := cli.Table{Head: []string{"NAME", "SCOPE", "SIZE", "STORED"}, Right: []bool{false, false, true, true}}
+	t := &document.Table{Columns: append(document.Left("NAME", "SCOPE"), document.Right("SIZE", "STORED")...)}
 	var bad []error
 	for _, name := range names {
 		m, err := f.Manifest(name)
@@ -206,9 +207,9 @@ func listBackups(c *cli.Console, folder string) error {
 		if m.Database != "" {
 			scope = "database " + m.Database
 		}
-		t.Add(cli.Text(m.Name, cli.Plain), cli.Text(scope, cli.Plain), cli.Text(bytesText(m.Bytes), cli.Plain), cli.Text(bytesText(m.Stored), cli.Plain))
+		t.Add(document.Cells(m.Name, scope, bytesText(m.Bytes), bytesText(m.Stored))...)
 	}
-	t.Write(c, c.Out)
+	document.Print(c, t)
 	return errors.Join(append(bad, err, f.Close())...)
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfile"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/query/parse"
 )
 
@@ -370,18 +371,19 @@ func cancelStatement(running context.Context, conn *pgconn.PgConn) {
 
 // printResult prints the rows of a result, or the command tag.
 func (s *shell) printResult(r *pgconn.ResultReader, began time.Time) {
-	var t cli.Table
+	var t document.Table
+	var names []string
 	for _, f := range r.FieldDescriptions() {
-		t.Head = append(t.Head, f.Name)
-		t.Right = append(t.Right, slices.Contains(numberTypes, f.DataTypeOID))
+		names = append(names, f.Name)
+		t.Columns = append(t.Columns, document.Column{Title: f.Name, IsNumeric: slices.Contains(numberTypes, f.DataTypeOID)})
 	}
 	for r.NextRow() {
-		var row []cli.Cell
-		for _, v := range r.Values() {
+		row := make([]document.Cell, len(names))
+		for i, v := range r.Values() {
 			if v == nil {
-				row = append(row, cli.Text("null", cli.Dim))
+				row[i].Text = document.Toned(document.Soft, "null")
 			} else {
-				row = append(row, cli.Text(strings.ReplaceAll(string(v), "\n", "⏎"), cli.Plain))
+				row[i].Text = document.Say(strings.ReplaceAll(string(v), "\n", "⏎"))
 			}
 		}
 		t.Add(row...)
@@ -391,8 +393,11 @@ func (s *shell) printResult(r *pgconn.ResultReader, began time.Time) {
 		return // the caller gets it as well
 	}
 	done := tag.String()
-	if len(t.Head) > 0 {
-		t.Write(s.c, s.c.Out)
+	if len(names) > 0 {
+		if len(t.Rows) == 0 { // the renderer omits an empty table, but a result still shows its columns
+			document.Print(s.c, document.Toned(document.Soft, strings.Join(names, "  ")))
+		}
+		document.Print(s.c, &t)
 		done = "(" + textfmt.Plural(len(t.Rows), "row") + ")"
 	}
 	s.printDone(done, began)

@@ -33,7 +33,7 @@ func StartCluster(ctx context.Context, c *cli.Console, o faults.Options, program
 		IsRelayed: o.IsFaulty || o.Latency > 0, Latency: o.Latency, TestFaults: o.IsFaulty, keepPorts: true,
 	}
 	if len(o.Hosts) > 0 {
-		hosts.Describe(c, c.Err, "host")
+		hosts.Describe(c, "host")
 		err = checkDisks(hosts)
 	}
 	if o.Hosts.HasRemote() || slices.ContainsFunc(o.Generators, func(h *agent.Host) bool { return !h.IsLocal() }) {
