@@ -155,7 +155,7 @@ func (v *validation) run(ctx context.Context) int {
 		cli.Complain(v.console, "validate", err)
 		return cli.StatusBadInput
 	}
-	err = cli.Show(v.console, func() { r.writeScreen(v.console, filepath.Join(v.options.out, pageFile)) }, v.options.json.Of(r.writeJSON))
+	err = cli.Show(v.console, func() { r.screen(filepath.Join(v.options.out, pageFile)).Print(v.console) }, v.options.json.Of(r.writeJSON))
 	return benchio.Finish(v.console, "validate", err, r.Status)
 }
 

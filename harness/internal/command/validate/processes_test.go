@@ -246,7 +246,7 @@ func TestVerticalScalingIsShown(t *testing.T) {
 	f := newFakeCluster()
 	f.half, f.memory = HalfCPUs, 12.6e9
 	o, _ = f.validate(t, "--only", "end-to-end")
-	require.Regexp(t, `half the CPUs\ntransactions +2,000/s +75 %\nHalf the memory would be no limit: a node uses 300 ?MB of its 12.6 ?GB`, o.stdout)
+	require.Regexp(t, `half the CPUs\ntransactions +2,000/s +75 %\n\nHalf the memory would be no limit: a node uses 300 ?MB of its 12.6 ?GB`, o.stdout)
 }
 
 func TestCheckAfterDeployment(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
@@ -75,27 +75,27 @@ var scaleOutColumns = []struct{ title, unit, format string }{
 	{"variance", "load-cv", "share"}, {"CPU time", "cpu-ns/op", "ns"}, {"calls", CallsUnit, "1"}, {"commands", CommandsUnit, "1"}, {"syncs", "fsyncs/op", "1"},
 }
 
-func (all scaleOutLines) writeTable(c *cli.Console) {
+// blocks returns the table of the screen, and its legend.
+func (all scaleOutLines) blocks() []document.Block {
 	if len(all) == 0 {
-		return
+		return nil
 	}
-	t := &cli.Table{Head: []string{"efficiency", "nodes"}, Right: []bool{false, true}}
+	t := &document.Table{Columns: append(document.Left("efficiency"), document.Right("nodes")...)}
 	for _, column := range scaleOutColumns {
-		t.Head, t.Right = append(t.Head, column.title), append(t.Right, true)
+		t.Columns = append(t.Columns, document.Right(column.title)...)
 	}
 	for _, line := range all {
-		cells := []cli.Cell{{Text: fmt.Sprintf("%s, %s, %s", line.Tables, line.Mix, line.Load)}, {Text: line.Nodes}}
+		texts := []string{fmt.Sprintf("%s, %s, %s", line.Tables, line.Mix, line.Load), line.Nodes}
 		for _, column := range scaleOutColumns {
 			text := "-"
 			if v, ok := line.Values[column.unit]; ok {
 				text = format(v, column.format)
 			}
-			cells = append(cells, cli.Cell{Text: text})
+			texts = append(texts, text)
 		}
-		t.Add(cells...)
+		t.Add(document.Cells(texts...)...)
 	}
-	t.Write(c, c.Out)
-	fmt.Fprint(c.Out, "A case is a kind of table, an operation, and the rows that clients use. Raw cases are not judged.\n"+
-		"The reference is as many processes in clusters of three, and \"self\" compares its two halves.\n"+
-		"CPU time and counts are per operation.\n\n")
+	return []document.Block{t, document.Say(`A case is a kind of table, an operation, and the rows that clients use. Raw cases are not judged.
+The reference is as many processes in clusters of three, and "self" compares its two halves.
+CPU time and counts are per operation.`)}
 }

@@ -2,7 +2,6 @@ package validate
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -13,54 +12,53 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/explain/accounting"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
 // screenWidth is the width at which sentences are wrapped.
 const screenWidth = 100
 
-// writeScreen prints the verdict, each baseline once, and the tightest row with its cause. page is the path of the report.
-func (r *record) writeScreen(c *cli.Console, page string) {
+// screen returns the verdict, each baseline once, and the tightest row with its cause. page is the path of the report.
+func (r *record) screen(page string) *document.Document {
 	word := map[int]string{cli.StatusOK: "PASS", cli.StatusMiss: "MISS", cli.StatusMissing: "UNDECIDED"}[r.Status]
-	paint := map[int]cli.Paint{cli.StatusOK: cli.Green, cli.StatusMiss: cli.Red, cli.StatusMissing: cli.Yellow}[r.Status]
-	took := ", in " + cli.Clock(time.Duration(r.Seconds)*time.Second)
+	d := &document.Document{Headline: fmt.Sprintf("%s  %s, in %s", word, r.Verdict, cli.Clock(time.Duration(r.Seconds)*time.Second)), Status: r.Status}
 	if r.cpus > 0 {
-		took += " on " + textfmt.Plural(r.cpus, "core")
+		d.Headline += " on " + textfmt.Plural(r.cpus, "core")
 	}
-	fmt.Fprintf(c.Out, "%s  %s%s\n\n", c.Paint(paint, word), r.Verdict, took)
-	r.table().Write(c, c.Out)
-	fmt.Fprintln(c.Out)
+	d.Add(r.table())
 	if r.isPartial { // the user has asked for these
-		r.ScaleOut.writeTable(c)
-		r.Vertical.writeTable(c)
+		d.Add(r.ScaleOut.blocks()...)
+		d.Add(r.Vertical.blocks()...)
 	}
 	if raw := r.ScaleOut.describeRaw(); raw != "" {
-		wrap(c.Out, "", raw+r.describeLargerSizes())
+		d.Add(wrap("", raw+r.describeLargerSizes()))
 	}
 	for _, reason := range r.reasons() {
-		wrap(c.Out, "", reason)
+		d.Add(wrap("", reason))
 	}
 	for _, note := range r.Notes {
-		wrap(c.Out, "note: ", note)
+		d.Add(wrap("note: ", note))
 	}
 	if r.Against != nil {
-		wrap(c.Out, "", r.Against.String())
+		d.Add(wrap("", r.Against.String()))
 	}
 	for _, f := range r.Failures {
-		fmt.Fprintf(c.Out, "%s %s\n%s\n", c.Paint(cli.Red, "failed:"), f.Benchmark, f.Output)
+		d.Add(document.Text{{Text: "failed:", Tone: document.Bad}, {Text: " " + f.Benchmark}}, document.Say(f.Output))
 	}
 	if b := r.Bottleneck; b != nil {
-		wrap(c.Out, "tightest: ", b.Summary+" "+b.Cause)
+		d.Add(wrap("tightest: ", b.Summary+" "+b.Cause))
 		for _, fact := range b.Evidence {
 			if r.Status == cli.StatusMiss && strings.HasPrefix(fact, accounting.ProfileLabel) { // it names the layer, which may be below that of the row
-				wrap(c.Out, "", fact)
+				d.Add(wrap("", fact))
 			}
 		}
 	}
 	if len(r.Recommendations) > 0 && r.Status == cli.StatusMiss && r.Recommendations[0].Subject == r.tightest.Subject {
-		wrap(c.Out, "next step: ", r.Recommendations[0].Action)
+		d.Add(wrap("next step: ", r.Recommendations[0].Action))
 	}
-	fmt.Fprintln(c.Out, "report:", page)
+	d.Add(document.Say("report: " + page))
+	return d
 }
 
 // describeLargerSizes says that the quick mode has not measured the whole baseline.
@@ -97,19 +95,21 @@ func (r *record) heading(facts ...string) string {
 }
 
 // table returns the lines as a table.
-func (r *record) table() *cli.Table {
-	t := &cli.Table{Head: []string{"baseline", "", "limit", "measured", "verdict"}, Right: []bool{false, false, true, true, false, true}}
+func (r *record) table() *document.Table {
+	t := &document.Table{Columns: slices.Concat(document.Left("baseline", ""), document.Right("limit", "measured"), document.Left("verdict"))}
 	if r.Against != nil {
-		t.Head = append(t.Head, "change")
+		t.Columns = append(t.Columns, document.Right("change")...)
 	}
-	paints, subject := map[verdict.Limit]cli.Paint{verdict.Pass: cli.Green, verdict.Miss: cli.Red, verdict.Undecided: cli.Yellow}, ""
+	subject := ""
 	for _, l := range r.lines() {
-		cells := []cli.Cell{{}, {Text: l.quantity}, {Text: l.limitText()}, {Text: l.valueText() + l.errorText()}, cli.Text(string(l.Verdict), paints[l.Verdict])}
+		cells := document.Cells("", l.quantity, l.limitText(), l.valueText()+l.errorText())
+		cells = append(cells, document.Cell{Text: document.Judged(l.Verdict.Tone(), string(l.Verdict))})
 		if l.subject != subject {
-			cells[0].Text, subject = l.subject, l.subject
+			subject = l.subject
+			cells[0].Text = document.Say(subject)
 		}
 		if l.Change != nil {
-			cells = append(cells, cli.Cell{Text: l.Change.String()})
+			cells = append(cells, document.Cells(l.Change.String())...)
 		}
 		t.Add(cells...)
 	}
@@ -172,19 +172,20 @@ func (r *row) format(v float64) string {
 
 func percent(share float64) string { return fmt.Sprintf("%.0f %%", 100*share) }
 
-// wrap prints a text after a label in lines of screenWidth. Further lines are indented, and a number keeps its unit.
-func wrap(w io.Writer, label, text string) {
+// wrap returns a text after a label in lines of screenWidth. Further lines are indented, and a number keeps its unit.
+func wrap(label, text string) document.Text {
+	var lines []string
 	line, indent := label, strings.Repeat(" ", min(len(label), 3))
 	for i, word := range strings.Fields(text) {
 		switch {
 		case i == 0:
 			line += word
 		case utf8.RuneCountInString(line+word) >= screenWidth && word[0] != '%':
-			fmt.Fprintln(w, line)
+			lines = append(lines, line)
 			line = indent + word
 		default:
 			line += " " + word
 		}
 	}
-	fmt.Fprintln(w, line)
+	return document.Say(strings.Join(append(lines, line), "\n"))
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/gorunner"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -25,6 +26,6 @@ func StoredTable(set *results.Set, baselines string) (string, error) {
 	}
 	v.nameProcessCases()
 	var text strings.Builder
-	(&record{Rows: v.judge(set), ScaleOut: scaleOutOf(set)}).table().Write(&cli.Console{}, &text)
+	document.Print(&cli.Console{Out: &text}, (&record{Rows: v.judge(set), ScaleOut: scaleOutOf(set)}).table())
 	return text.String(), nil
 }

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/command/report"
 	"github.com/phantomdb/phantomdb/harness/internal/explain/advice"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -87,29 +87,30 @@ func verticalScalingOf(set *results.Set) (all verticalScaling) {
 	return all
 }
 
-func (all verticalScaling) writeTable(c *cli.Console) {
+// blocks returns the table of the screen, and why it lacks half the memory.
+func (all verticalScaling) blocks() []document.Block {
 	if len(all) == 0 {
-		return
+		return nil
 	}
-	t := &cli.Table{Head: []string{"vertical scaling"}, Right: []bool{false, true, true, true}}
+	var sizes []string
 	for _, size := range verticalSizes {
 		if all.has(size) {
-			t.Head = append(t.Head, verticalTitles[size])
+			sizes = append(sizes, verticalTitles[size])
 		}
 	}
+	t := &document.Table{Columns: append(document.Left("vertical scaling"), document.Right(sizes...)...)}
 	for _, curve := range all {
-		cells := slices.Repeat([]cli.Cell{{Text: "-"}}, len(t.Head))
-		cells[0].Text, cells[1].Text = curve.title(), format(curve.Steps[0].Rate, "ops/s")
+		texts := slices.Repeat([]string{"-"}, len(t.Columns))
+		texts[0], texts[1] = curve.title(), format(curve.Steps[0].Rate, "ops/s")
 		for _, step := range curve.Steps[1:] {
-			cells[slices.Index(t.Head, step.Size)].Text = percent(step.Factor)
+			texts[1+slices.Index(sizes, step.Size)] = percent(step.Factor)
 		}
-		t.Add(cells...)
+		t.Add(document.Cells(texts...)...)
 	}
-	t.Write(c, c.Out)
 	if limit, resident := all[0].Memory[0].Value, all[0].Memory[1].Value; !all.has(HalfMemory) && !HalfMemoryMayBind(resident, limit) {
-		wrap(c.Out, "", fmt.Sprintf("Half the memory would be no limit: a node uses %sB of its %sB.", textfmt.SI(resident), textfmt.SI(limit)))
+		return []document.Block{t, document.Sayf("Half the memory would be no limit: a node uses %sB of its %sB.", textfmt.SI(resident), textfmt.SI(limit))}
 	}
-	fmt.Fprintln(c.Out)
+	return []document.Block{t}
 }
 
 // has reports whether a mix was measured with some resources.
