@@ -125,7 +125,7 @@ func TestChanges(t *testing.T) {
 			r := c.judge(t, address, original)
 			var out strings.Builder
 			for _, j := range r.judgements() {
-				fmt.Fprintf(&out, "%s %s: %s\n", j.verdict(), j.Place, strings.Join(j.Reasons, "; "))
+				fmt.Fprintf(&out, "%s %s: %s\n", j.word().String(), j.Place, strings.Join(j.Reasons, "; "))
 			}
 			out.WriteString(r.Sentence)
 			t.Log(out.String())

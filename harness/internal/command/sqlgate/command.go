@@ -5,7 +5,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/command/sqlload"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/migration"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/source"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/internal/read/redact"
 	"github.com/phantomdb/phantomdb/harness/internal/study/statmix"
 )
@@ -145,11 +145,8 @@ func (o *options) readMigrationFiles() (*migration.Files, error) {
 // showNoMigration reports a diff that has nothing to judge.
 func (o *options) showNoMigration(c *cli.Console) int {
 	r := &report{Sentence: "no new migration"}
-	markdown := o.markdown.Of(func(w io.Writer) error {
-		_, err := fmt.Fprintln(w, "## Performance gate:", r.Sentence)
-		return err
-	})
-	if err := cli.Show(c, func() { fmt.Fprintln(c.Out, "verdict:", r.Sentence) }, cli.JSON(o.JSON, r), markdown); err != nil {
+	d := &document.Document{Title: documentTitle, Headline: r.Sentence}
+	if err := cli.Show(c, func() { d.Print(c) }, cli.JSON(o.JSON, r), o.markdown.Of(d.WriteMarkdown)); err != nil {
 		cli.Complain(c, "versus", err)
 		return cli.StatusBadInput
 	}
@@ -183,8 +180,8 @@ func (o *options) Run(ctx context.Context, c *cli.Console, in sqlload.GateInput)
 		return sqlload.FailureStatus(err)
 	}
 	out := cli.Format{Output: wholefile.Output{Path: o.Out}}
-	markdown := o.markdown.Of(r.writeMarkdown)
-	if err := cli.Show(c, func() { r.print(c) }, cli.JSON(o.JSON, r), markdown, out.Of(r.writeBenchmarks)); err != nil {
+	d := r.document()
+	if err := cli.Show(c, func() { d.Print(c) }, cli.JSON(o.JSON, r), o.markdown.Of(d.WriteMarkdown), out.Of(r.writeBenchmarks)); err != nil {
 		cli.Complain(c, "versus", err)
 		return cli.StatusBadInput
 	}
