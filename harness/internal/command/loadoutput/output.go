@@ -154,7 +154,7 @@ func (o *Options) List(nodes []serverusage.Node, hosts agent.Hosts, pgbenchRepor
 	}
 	if prints {
 		all = append(all, AtEnd(func(c *cli.Console, r *loadresult.Result) error {
-			writeText(r, c, o.ShowsStatements && pgbenchReport == nil)
+			documentOf(r, o.ShowsStatements && pgbenchReport == nil).Print(c)
 			return nil
 		}))
 	}

@@ -8,12 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/datacheck"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
-	"github.com/phantomdb/phantomdb/harness/internal/present/finding"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/internal/present/livepage"
 	"github.com/phantomdb/phantomdb/harness/internal/read/redact"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
@@ -90,14 +89,18 @@ func (w *page) kindTable() livepage.Table {
 	return t
 }
 
-// pageTable converts a terminal table to one for the page.
-func pageTable(title string, t *cli.Table) livepage.Table {
-	states := map[cli.Paint]string{cli.Red: "missed", cli.Green: "kept", cli.Yellow: "open"}
-	all := livepage.Table{Title: title, Head: t.Head, Right: t.Right}
+// pageTable converts the table of a document to one for the live page.
+func pageTable(title string, t *document.Table) livepage.Table {
+	states := map[document.Tone]string{document.Bad: "missed", document.Good: "kept", document.Open: "open"}
+	all := livepage.Table{Title: title}
+	for _, column := range t.Columns {
+		all.Head = append(all.Head, column.Title)
+		all.Right = append(all.Right, column.IsNumeric)
+	}
 	for _, row := range t.Rows {
 		var cells []livepage.Cell
 		for _, x := range row {
-			cells = append(cells, livepage.Cell{Text: x.Text, State: states[x.Paint]})
+			cells = append(cells, livepage.Cell{Text: x.Text.String(), State: states[x.Text[0].Tone]})
 		}
 		all.Rows = append(all.Rows, cells)
 	}
@@ -105,21 +108,17 @@ func pageTable(title string, t *cli.Table) livepage.Table {
 }
 
 // finalTables returns the tables that the page gets at the end of the run.
-func finalTables(r *loadresult.Result, showsStatements bool) (all []livepage.Table) {
+func finalTables(r *loadresult.Result, showsStatements bool) []livepage.Table {
 	advice := livepage.Table{Title: "Advice", Head: []string{"", "at the highest load"}}
-	for _, row := range finding.Rows(r.Advice, 1) {
-		advice.Rows = append(advice.Rows, []livepage.Cell{{Text: row.Label}, {Text: row.Text}})
+	for _, field := range document.Findings(r.Advice, 1) {
+		advice.Rows = append(advice.Rows, []livepage.Cell{{Text: field.Label}, {Text: field.Value.String()}})
 	}
-	if advice.Rows != nil {
-		all = append(all, advice)
+	all := []livepage.Table{advice}
+	if showsStatements {
+		all = append(all, pageTable("Statements", statementTable(r)))
 	}
-	if t := statementTable(r); t != nil && showsStatements {
-		all = append(all, pageTable("Statements", t))
-	}
-	if t := r.Faults.Effects.Table(); t != nil {
-		all = append(all, pageTable("Faults", t))
-	}
-	return all
+	all = append(all, pageTable("Faults", r.Faults.Effects.Table()))
+	return slices.DeleteFunc(all, func(t livepage.Table) bool { return len(t.Rows) == 0 })
 }
 
 // loadChart returns p50, p99 and the statistics of the levels at the loads of a curve. It returns nil for other runs, and before the first load is complete.

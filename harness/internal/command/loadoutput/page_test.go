@@ -275,8 +275,8 @@ func TestMissHasItsCauseAtTheTop(t *testing.T) {
 	require.NoError(t, p.Finish(nil, r))
 	require.Equal(t, "bottleneck: a scan of orders", shown(t, p).Status.Detail)
 	var out cli.Buffer
-	writeText(r, &cli.Console{Out: &out}, false)
-	require.Contains(t, out.String(), "measured 9 ms\nbottleneck: a scan of orders\n")
+	documentOf(r, false).Print(&cli.Console{Out: &out})
+	require.Regexp(t, `^.*measured 9 ms\n.* clients.*\n\nbottleneck: a scan of orders\n`, out.String())
 }
 
 func TestTableOfManyScriptsHasTheCostliest(t *testing.T) {
@@ -288,5 +288,5 @@ func TestTableOfManyScriptsHasTheCostliest(t *testing.T) {
 	x.Kinds[3].Failed = 1
 	rows := loadTable(&loadresult.Result{Measurements: []loadresult.Measurement{{Result: x}}}).Rows
 	require.Len(t, rows, 22)
-	require.Equal(t, []string{"  s3", "  s99", "  80 others", "80"}, []string{rows[1][0].Text, rows[2][0].Text, rows[21][0].Text, rows[21][2].Text})
+	require.Equal(t, []string{"  s3", "  s99", "  80 others", "80"}, []string{rows[1][0].Text.String(), rows[2][0].Text.String(), rows[21][0].Text.String(), rows[21][2].Text.String()})
 }

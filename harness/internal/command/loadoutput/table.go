@@ -5,21 +5,25 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
-	"github.com/phantomdb/phantomdb/harness/internal/present/finding"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/internal/read/statementtimes"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
+// figureTable returns a table whose rows have a name, some figures and a remark.
+func figureTable(name string, figures ...string) *document.Table {
+	return &document.Table{Columns: slices.Concat(document.Left(name), document.Right(figures...), document.Left(""))}
+}
+
 // loadTable returns a table with a row for each measurement, and for each kind of transaction in it.
-func loadTable(r *loadresult.Result) *cli.Table {
-	t := &cli.Table{Head: []string{"load", "asked", "done", "p50", "p95", "p99", "max", "failed", ""}, Right: []bool{false, true, true, true, true, true, true, true, false}}
-	quantiles := slices.Clone(shownQuantiles)
+func loadTable(r *loadresult.Result) *document.Table {
+	middle, quantiles := "p95", slices.Clone(shownQuantiles)
 	if r.Load.Shape == loadresult.Terminals { // TPC-C limits the p90
-		t.Head[slices.Index(t.Head, "p95")], quantiles[1] = "p90", 0.9
+		middle, quantiles[1] = "p90", 0.9
 	}
+	t := figureTable("load", "asked", "done", "p50", middle, "p99", "max", "failed")
 	for _, run := range r.Measurements {
 		addRows(r, t, run, quantiles)
 	}
@@ -27,22 +31,22 @@ func loadTable(r *loadresult.Result) *cli.Table {
 }
 
 // addRows adds a row for a measurement, and one for each kind of transaction if there are several.
-func addRows(r *loadresult.Result, t *cli.Table, run loadresult.Measurement, quantiles []float64) {
+func addRows(r *loadresult.Result, t *document.Table, run loadresult.Measurement, quantiles []float64) {
 	x := run.Result
 	v := r.JudgeRow(run)
 	asked := ""
 	if x.Lag != nil {
 		asked = loadtest.FormatRate(x.OfferedRate())
 	}
-	row := func(name, asked string, h *measure.Histogram, failed int64, remark cli.Cell) {
+	row := func(name, asked string, h *measure.Histogram, failed int64, remark document.Text) {
 		latencies := make([]string, len(quantiles)+1)
 		if h.Count() > 0 && x.Invalid == "" {
 			latencies = append(percentileTexts(h, quantiles), loadtest.FormatDuration(h.Max()))
 		}
 		texts := slices.Concat([]string{name, asked, loadtest.FormatRate(float64(h.Count()) / max(x.Elapsed.Seconds(), 1e-9))}, latencies, []string{countText(failed)})
-		t.Add(append(plainCells(texts), remark)...)
+		t.Add(append(document.Cells(texts...), document.Cell{Text: remark})...)
 	}
-	row(r.RowName(run), asked, x.Latency, x.Unsuccessful(), cli.Text(v.Remark, paints[v.State]))
+	row(r.RowName(run), asked, x.Latency, x.Unsuccessful(), document.Toned(v.State.Tone(), v.Remark))
 	if len(x.Kinds) <= 1 {
 		return
 	}
@@ -52,7 +56,7 @@ func addRows(r *loadresult.Result, t *cli.Table, run loadresult.Measurement, qua
 	})
 	for _, i := range shown {
 		k := x.Kinds[i]
-		row("  "+k.Name, "", k.Latency, k.Failed, cli.Text(sqlOf(&r.Load, k.Name), cli.Plain))
+		row("  "+k.Name, "", k.Latency, k.Failed, document.Named(sqlOf(&r.Load, k.Name)))
 	}
 	if len(others) > 0 {
 		sum := loadtest.KindResult{Latency: new(measure.Histogram)}
@@ -60,7 +64,7 @@ func addRows(r *loadresult.Result, t *cli.Table, run loadresult.Measurement, qua
 			sum.Latency.Merge(x.Kinds[i].Latency)
 			sum.Failed += x.Kinds[i].Failed
 		}
-		row(fmt.Sprintf("  %d others", len(others)), "", sum.Latency, sum.Failed, cli.Text("--json has each", cli.Plain))
+		row(fmt.Sprintf("  %d others", len(others)), "", sum.Latency, sum.Failed, document.Say("--json has each"))
 	}
 }
 
@@ -109,38 +113,18 @@ func countText(n int64) string {
 	return fmt.Sprint(n)
 }
 
-func plainCells(texts []string) (cells []cli.Cell) {
-	for _, text := range texts {
-		cells = append(cells, cli.Text(text, cli.Plain))
-	}
-	return cells
-}
-
 // shownCharacters bounds the text of a statement in a table.
 const shownCharacters = 70
 
-// statementTable returns a row for each statement, nil if there are none.
-func statementTable(r *loadresult.Result) *cli.Table {
-	all := r.Statements
-	if len(all) == 0 {
-		return nil
-	}
-	t := &cli.Table{Head: []string{"statement", "count", "avg", "p50", "p95", "p99", "time", "failed", ""}, Right: []bool{false, true, true, true, true, true, true, true, false}}
-	total := max(statementtimes.Sum(all), 1)
-	for _, s := range all {
+// statementTable returns a row for each statement.
+func statementTable(r *loadresult.Result) *document.Table {
+	t := figureTable("statement", "count", "avg", "p50", "p95", "p99", "time", "failed")
+	total := max(statementtimes.Sum(r.Statements), 1)
+	for _, s := range r.Statements {
 		texts := slices.Concat(
 			[]string{s.Place(), fmt.Sprint(s.Count), loadtest.FormatDuration(s.Mean())}, percentileTexts(s.Latency, shownQuantiles),
 			[]string{fmt.Sprintf("%.1f %%", 100*float64(s.Total)/float64(total)), countText(s.Failed), s.Short(shownCharacters)})
-		t.Add(plainCells(texts)...)
+		t.Add(document.Cells(texts...)...)
 	}
 	return t
-}
-
-// writeProfile prints the statements and the advice.
-func writeProfile(r *loadresult.Result, c *cli.Console, showsStatements bool) {
-	if t := statementTable(r); t != nil && showsStatements {
-		fmt.Fprintln(c.Out)
-		t.Write(c, c.Out)
-	}
-	finding.Print(c, finding.Rows(r.Advice, 1))
 }

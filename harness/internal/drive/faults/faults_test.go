@@ -82,7 +82,7 @@ func TestFaultWindowsNameTheirStatistic(t *testing.T) {
 		}
 		effects := recorder.effects(15*time.Second, Level{Share: 0.01})
 		table := effects.Table()
-		require.Equal(t, []string{want.head, want.cell}, []string{table.Head[5], table.Rows[0][5].Text})
+		require.Equal(t, []string{want.head, want.cell}, []string{table.Columns[5].Title, table.Rows[0][5].Text.String()})
 		var text strings.Builder
 		effects.WriteLines(&text, "BenchmarkLoad")
 		require.Regexp(t, want.line, text.String())

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/fault"
-	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 )
 
 // Effects has the effects of all faults in a measurement.
@@ -43,14 +43,13 @@ func (f Effects) medianOf(kind fault.Kind, figure func(Effect) float64) float64 
 	return statistics.Median(all)
 }
 
-// Table has a row for each fault. It is nil if there was none.
-func (f Effects) Table() *cli.Table {
-	if len(f.List) == 0 {
-		return nil
-	}
+// Table has a row for each fault.
+func (f Effects) Table() *document.Table {
 	tail := f.tailStatistic()
-	head := []string{"fault", "node", "at", "lasted", "before, " + tail.name, "during, " + tail.name, "after, " + tail.name, "no answer", "recovered", "missed", "failed", "unknown", ""}
-	t := &cli.Table{Head: head, Right: []bool{false, true, true, true, true, true, true, true, true, true, true, true, false}}
+	figures := document.Right("node", "at", "lasted", "before, "+tail.name, "during, "+tail.name, "after, "+tail.name, "no answer", "recovered", "missed", "failed", "unknown")
+	t := &document.Table{Columns: slices.Concat(document.Left("fault"), figures, document.Left(""))}
+	t.Caption = fmt.Sprintf("Faults: transactions per second and their latency (%s) before, during and after each. A second is missed if more than %.3g %% of its transactions failed or took longer than %s.",
+		tail.name, 100*f.Level.Share, loadtest.FormatDuration(f.Level.Limit))
 	for _, e := range f.List {
 		node := "all"
 		if e.Node > 0 {
@@ -60,13 +59,9 @@ func (f Effects) Table() *cli.Table {
 		if e.Invalid == "" {
 			texts = append(texts, tail.cell(e.Before), tail.cell(e.During), tail.cell(e.After), loadtest.FormatDuration(e.Outage), loadtest.FormatDuration(e.Recovery), e.Missed.String(), fmt.Sprint(e.Failed), fmt.Sprint(e.Unknown), "")
 		} else {
-			texts = append(append(texts, slices.Repeat([]string{""}, len(head)-len(texts)-1)...), "does not count: "+e.Invalid)
+			texts = append(append(texts, slices.Repeat([]string{""}, len(t.Columns)-len(texts)-1)...), "does not count: "+e.Invalid)
 		}
-		var row []cli.Cell
-		for _, text := range texts {
-			row = append(row, cli.Text(text, cli.Plain))
-		}
-		t.Add(row...)
+		t.Add(document.Cells(texts...)...)
 	}
 	return t
 }
@@ -102,12 +97,6 @@ func (s windowStatistic) cell(w Window) string {
 // Of returns the faults that began in a phase.
 func (f Effects) Of(phase string) Effects {
 	return Effects{f.Level, slices.DeleteFunc(slices.Clone(f.List), func(e Effect) bool { return e.Phase != phase })}
-}
-
-// Caption explains the table.
-func (f Effects) Caption() string {
-	return fmt.Sprintf("Faults: transactions per second and their latency (%s) before, during and after each. A second is missed if more than %.3g %% of its transactions failed or took longer than %s.",
-		f.tailStatistic().name, 100*f.Level.Share, loadtest.FormatDuration(f.Level.Limit))
 }
 
 // WriteLines writes a benchmark line for each kind of fault, with the medians of its effects on clients.

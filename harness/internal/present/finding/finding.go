@@ -1,11 +1,5 @@
 package finding
 
-import (
-	"fmt"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-)
-
 // A Finding is a cause with its evidence.
 type Finding struct {
 	Kind     string // one word, for programs
@@ -27,56 +21,4 @@ type Test struct {
 	Tune    bool // phantom tune instead of phantom load
 	Flags   []string
 	Options string // settings for the sessions, as in PGOPTIONS
-}
-
-// A Row is a line of findings. One without a label continues the one above.
-type Row struct{ Label, Text string }
-
-// Rows returns findings as the terminal and the pages show them. The first steps of them have their next step and test.
-func Rows(all []Finding, steps int) (rows []Row) {
-	add := func(label, text string) {
-		if text != "" {
-			rows = append(rows, Row{label, text})
-		}
-	}
-	for i, f := range all {
-		next := f.Next
-		if f.Subject != "" {
-			next = f.Subject + ": " + next
-		}
-		switch {
-		case f.Summary == "":
-			add("next step", next)
-		case i == 0:
-			add("bottleneck", f.Summary)
-		default:
-			add("also", f.Summary)
-		}
-		for _, fact := range f.Evidence {
-			add("", fact)
-		}
-		if i >= steps {
-			continue
-		}
-		if f.Summary != "" {
-			add("next step", next)
-		}
-		add("gain", f.Gain)
-		add("test", f.Test.Command)
-		add("expect", f.Test.Expect)
-	}
-	return rows
-}
-
-// Print prints rows after an empty line, if there are any. It wraps none, so that a command can be pasted.
-func Print(c *cli.Console, rows []Row) {
-	for i, row := range rows {
-		if i == 0 {
-			fmt.Fprintln(c.Out)
-		}
-		if row.Label != "" {
-			row.Label += ":"
-		}
-		fmt.Fprintf(c.Out, "%s %s\n", c.Paint(cli.Yellow, fmt.Sprintf("%-11s", row.Label)), row.Text)
-	}
 }
