@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/base/pace"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqladdress"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/internal/study/liveindex"
 	"github.com/phantomdb/phantomdb/harness/internal/study/statmix"
 )
@@ -229,7 +230,8 @@ func undo(ctx context.Context, c *cli.Console, o *options) int {
 		Status  int               `json:"status"`
 		Applied *liveindex.Report `json:"applied"`
 	}{cli.StatusOK, r}
-	if err := cli.Show(c, func() { printIndexes(c, r) }, cli.JSON(&o.json, result)); err != nil {
+	d := &document.Document{Headline: appliedSentence(r), Blocks: indexBlocks(r)}
+	if err := cli.Show(c, func() { d.Print(c) }, cli.JSON(&o.json, result)); err != nil {
 		cli.Complain(c, "tune", err)
 		return cli.StatusBadInput
 	}

@@ -156,23 +156,21 @@ func runRound(ctx context.Context, c *cli.Console, o *options, a *applier) int {
 		return statusOfFailure(ctx, c, o, err)
 	}
 	r.redact(o.redactor)
-	err = r.writeFiles(o.dir)
-	err = errors.Join(err, r.print(c, o))
+	status := cli.StatusOK
+	hasJudgedNothing := r.IsCutShort && len(r.with(unmeasured)) == len(r.Findings)
+	if hasJudgedNothing || o.trials.HasGaps() || (r.Applied != nil && r.Applied.IsIncomplete) {
+		status = cli.StatusMissing
+	}
+	err = r.writeFiles(o.dir, status)
+	err = errors.Join(err, cli.Show(c, func() { r.document(o.dir, status).Print(c) }, cli.JSON(&o.json, r)))
 	if (err == nil && !r.IsCutShort) || startsAnew {
 		err = errors.Join(err, os.Remove(j.path))
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		cli.Complain(c, "tune", err)
 		return cli.StatusBadInput
-	case r.IsCutShort && !slices.ContainsFunc(r.Findings, func(f finding) bool { return f.Verdict != unmeasured }):
-		return cli.StatusMissing
-	case o.trials.HasGaps():
-		return cli.StatusMissing
-	case r.Applied != nil && r.Applied.IsIncomplete:
-		return cli.StatusMissing
 	}
-	return cli.StatusOK
+	return status
 }
 
 // statusOfFailure says why the command or its round has ended early.

@@ -52,7 +52,7 @@ func TestUndoScriptSurvivesTheNextRun(t *testing.T) {
 	dir := t.TempDir()
 	found := &report{Findings: []finding{{change: change{Undo: "DROP INDEX a;"}, Verdict: confirmed, Measurement: &measurement{}}}}
 	for _, r := range []*report{found, {}, {}} {
-		require.NoError(t, r.writeFiles(dir))
+		require.NoError(t, r.writeFiles(dir, 0))
 	}
 	text, err := os.ReadFile(filepath.Join(dir, "undo.1.sql"))
 	require.NoError(t, err)

@@ -14,7 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/base/paired"
 	"github.com/phantomdb/phantomdb/harness/internal/base/sqllex"
@@ -162,8 +161,8 @@ func (r *report) sentence() string {
 		measure.Human(total.Before, "ops/s"), measure.Human(total.After, "ops/s"), unit, total.Gain)
 }
 
-// Figures returns the measurements of a finding in a line.
-func (f finding) Figures() string {
+// figures returns the measurements of a finding in a line.
+func (f finding) figures() string {
 	var parts []string
 	if m := f.Measurement; m != nil {
 		parts = append(parts, fmt.Sprintf("throughput %v, p99 %s, %d pairs", m.Gain, paired.FormatChange(m.P99.Mean), m.Pairs))
@@ -175,89 +174,6 @@ func (f finding) Figures() string {
 }
 
 func formatDuration(d time.Duration) string { return measure.Human(float64(d), "-ns") }
-
-// printedEffects is the number of statements below a change in the text. The page has all.
-const printedEffects = 3
-
-// print prints the report as text or JSON.
-func (r *report) print(c *cli.Console, o *options) error {
-	return cli.Show(c, func() { r.printText(c, o) }, cli.JSON(&o.json, r))
-}
-
-func (r *report) printText(c *cli.Console, o *options) {
-	fmt.Fprintf(c.Out, "%s, %s, %s\n\n", r.Server, r.Workload, cli.Clock(time.Duration(r.Seconds*1e9)))
-	if r.Applied != nil {
-		printApplied(c, r.Applied, o.dir)
-		fmt.Fprint(c.Out, "\nOn the copy: ")
-	}
-	fmt.Fprintln(c.Out, r.sentence())
-	for _, f := range r.with(confirmed) {
-		heading := c.Paint(cli.Green, errorkinds.Printable(f.Apply))
-		if r.builtFor(f) != nil || (r.Applied != nil && f.Harm != "") { // the user has nothing to run
-			heading = errorkinds.Printable(f.Title)
-		}
-		fmt.Fprintf(c.Out, "\n%s\n  %s\n", heading, f.Figures())
-		if f.Cause != "" {
-			fmt.Fprintf(c.Out, "  without it, %s\n", f.Cause)
-		}
-		if f.Harm != "" && r.Applied == nil {
-			fmt.Fprintf(c.Out, "  but %s\n", errorkinds.Printable(f.Harm))
-		}
-		for i, e := range f.Measurement.Effects[:min(len(f.Measurement.Effects), printedEffects)] {
-			if i > 0 && max(e.Before, e.After) < 2*min(e.Before, e.After) { // less competition for CPUs explains as much
-				continue
-			}
-			fmt.Fprintf(c.Out, "  %s -> %s  %s\n", formatDuration(e.Before), formatDuration(e.After), strings.TrimSpace(e.Place+" "+e.Text))
-		}
-	}
-	for _, f := range r.with(onlyCosts) {
-		fmt.Fprintf(c.Out, "\nThis index only costs. If no other client needs it: %s\n  %s\n", errorkinds.Printable(f.Apply), f.Figures())
-	}
-	others := slices.Concat(r.with(rejected), r.with(unmeasured))
-	for i, f := range others {
-		if i == 0 || f.Verdict != others[i-1].Verdict {
-			fmt.Fprintf(c.Out, "\n%s:\n", f.Verdict)
-		}
-		fmt.Fprintf(c.Out, "  %s: %s\n", errorkinds.Printable(f.Title), strings.TrimSuffix(f.Reason+"; "+f.Figures(), "; "))
-	}
-	fmt.Fprintln(c.Out)
-	for _, note := range r.allNotes() {
-		fmt.Fprintln(c.Out, note)
-	}
-	applied := "Nothing was applied"
-	if r.Applied != nil {
-		applied = "Nothing else was applied"
-	}
-	fmt.Fprintf(c.Out, "%s. See %s, undo.sql and tune.html.\n", applied, filepath.Join(o.dir, "apply.sql"))
-	for i, s := range r.StillSlow {
-		if i == 0 {
-			fmt.Fprintf(c.Out, "\n%s:\n", r.slowHeading())
-		}
-		fmt.Fprintf(c.Out, "  %3.0f %%  %s each  %s\n", 100*s.Share, formatDuration(s.Mean), strings.TrimSpace(s.Place+" "+s.Text))
-		for _, clause := range s.Evidence {
-			fmt.Fprintf(c.Out, "         %s\n", clause)
-		}
-	}
-}
-
-// slowHeading introduces StillSlow.
-func (r *report) slowHeading() string {
-	if slices.ContainsFunc(r.StillSlow, func(s slowStatement) bool { return len(s.Evidence) > 0 }) {
-		return "Still slow, by their share of the time"
-	}
-	return "These statements take most of the time now, and their plans waste no work"
-}
-
-func (r *report) allNotes() []string {
-	notes := slices.Clone(r.Notes)
-	if slices.ContainsFunc(r.Findings, func(f finding) bool { return f.Measurement != nil }) {
-		notes = append(notes, fmt.Sprintf("Intervals have %.0f %% confidence. Each change was measured on top of those before it.", 100*confidence))
-	}
-	if r.IsCutShort {
-		notes = append(notes, "The same command with a larger --budget goes on from here.")
-	}
-	return notes
-}
 
 // script returns the SQL that applies or undoes the changes. Those that drop an index or that --apply has found harmful are comments,
 // and those of --apply have no SQL.
@@ -278,7 +194,7 @@ func (r *report) script(undoes bool) string {
 		if b.WriteString("\n"); undoes {
 			sql = f.Undo
 		}
-		comment(f.Title + ": " + f.Figures())
+		comment(f.Title + ": " + f.figures())
 		switch x := r.builtFor(f); {
 		case x != nil:
 			comment(fmt.Sprintf("--apply has built it, and it is %s: %s.", x.State, x.Reason))
@@ -337,7 +253,8 @@ var sqlLine = regexp.MustCompile(`(?m)^([^-\n].*|.*;$|-- Restart.*)`)
 
 const pageFile = "tune.html"
 
-func (r *report) writeFiles(dir string) error {
+// writeFiles writes the scripts, and the page of a round that ends with a status.
+func (r *report) writeFiles(dir string, status int) error {
 	if err := r.keepEarlierScripts(dir); err != nil {
 		return err
 	}
@@ -347,5 +264,5 @@ func (r *report) writeFiles(dir string) error {
 			return err
 		})
 	}
-	return errors.Join(write("apply.sql", r.script(false)), write("undo.sql", r.script(true)), wholefile.Write(filepath.Join(dir, pageFile), r.writePage))
+	return errors.Join(write("apply.sql", r.script(false)), write("undo.sql", r.script(true)), wholefile.Write(filepath.Join(dir, pageFile), r.document(dir, status).WriteHTML))
 }

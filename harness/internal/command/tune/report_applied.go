@@ -5,11 +5,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/base/paired"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/internal/study/liveindex"
 )
 
@@ -69,31 +69,42 @@ func limitsOf(r *liveindex.Report) string {
 	return text
 }
 
-func printApplied(c *cli.Console, r *liveindex.Report, dir string) {
-	printIndexes(c, r)
-	fmt.Fprintf(c.Out, "\n%s\n", limitsOf(r))
-	if slices.ContainsFunc(r.Indexes, func(x liveindex.Index) bool { return x.State != liveindex.NotBuilt }) {
-		fmt.Fprintf(c.Out, "%s has each step, and --undo removes the indexes. The application's intervals have %.0f %% confidence.\n",
-			filepath.Join(dir, liveindex.RecordFile), 100*paired.Confidence)
+// recordNote says where the steps of --apply are, or returns "" if it has built nothing.
+func recordNote(r *liveindex.Report, dir string) string {
+	if !slices.ContainsFunc(r.Indexes, func(x liveindex.Index) bool { return x.State != liveindex.NotBuilt }) {
+		return ""
 	}
+	return fmt.Sprintf("%s has each step, and --undo removes the indexes. The application's intervals have %.0f %% confidence.",
+		filepath.Join(dir, liveindex.RecordFile), 100*paired.Confidence)
 }
 
-func printIndexes(c *cli.Console, r *liveindex.Report) {
-	fmt.Fprintln(c.Out, appliedSentence(r))
+// indexBlocks returns what has become of each index on the user's server, with its effect on the application's statements.
+func indexBlocks(r *liveindex.Report) (blocks []document.Block) {
 	for _, x := range r.Indexes {
-		heading := errorkinds.Printable(fmt.Sprintf("%s: %s", x.State, x.Title))
+		heading := line("%s: %s", x.State, x.Title)
+		heading[0].Style = document.Strong
 		if x.State == liveindex.Kept {
-			heading = c.Paint(cli.Green, heading)
+			heading[0].Tone = document.Good
 		}
-		fmt.Fprintf(c.Out, "\n%s\n  %s\n  %s\n", heading, errorkinds.Printable(x.Reason), errorkinds.Printable(factsOf(x)))
-		if x.Evidence == nil {
-			continue
+		facts := document.List{line("%s", x.Reason), line("%s", factsOf(x))}
+		all := &document.Table{Columns: append(document.Left("statement"), document.Right("mean before", "mean after", "change, with its 95 % interval", "calls before", "calls after")...)}
+		if x.Evidence != nil {
+			for i, e := range x.Evidence.Statements {
+				before, after := formatDuration(e.Before), formatDuration(e.After)
+				all.Add(document.Cells(e.Text, before, after, e.Change.String(), textfmt.Thousands(e.CallsBefore), textfmt.Thousands(e.CallsAfter))...)
+				if i < listedEffects {
+					facts = append(facts, line("%s -> %s, %v  %s", before, after, e.Change, e.Text))
+				}
+			}
 		}
-		for _, e := range x.Evidence.Statements[:min(len(x.Evidence.Statements), printedEffects)] {
-			fmt.Fprintf(c.Out, "  %s -> %s, %v  %s\n", formatDuration(e.Before), formatDuration(e.After), e.Change, errorkinds.Printable(e.Text))
+		var steps document.Listing
+		for _, s := range x.Steps {
+			steps.Text += fmt.Sprintf("%s %s: %s\n", s.Time.Format(time.DateTime), s.State, s.Text)
 		}
+		blocks = append(blocks, heading, facts, fold("All statements of the application", all), fold("Steps", steps))
 	}
 	if len(r.Others) > 0 {
-		fmt.Fprintf(c.Out, "\nBuilt from another --dir, and left as they are: %s\n", errorkinds.Printable(strings.Join(r.Others, ", ")))
+		blocks = append(blocks, line("Built from another --dir, and left as they are: %s", strings.Join(r.Others, ", ")))
 	}
+	return blocks
 }
