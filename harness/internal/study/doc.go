@@ -3,6 +3,7 @@
 //	experiment  measures the benchmarks of two versions in interleaved pairs
 //	loadrun     runs one SQL load with its clients, faults and checks
 //	loadresult  what a load has measured
+//	loadtext    a load's results as benchmark text
 //	versus      runs one load on several servers in turns
 //	testbed     a cluster of processes, with faults
 //	dbcopy      a scratch copy of a database

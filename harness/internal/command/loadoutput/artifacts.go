@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/present/latencyseries"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
+	"github.com/phantomdb/phantomdb/harness/internal/study/loadtext"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -41,7 +42,7 @@ func writeArtifacts(r *loadresult.Result, folder string) error {
 func writeRunArtifacts(r *loadresult.Result, dir, process string, order int, run loadresult.Measurement) error {
 	x := run.Result
 	s := artifact.Sample{
-		Package: benchtext.LoadPackage, Name: benchmarkName(r, run), Procs: 1, Process: process, Order: order, Iterations: x.Done() + x.Unsuccessful(), Values: valuesOf(x, x.Latency, x.Unsuccessful()),
+		Package: benchtext.LoadPackage, Name: loadtext.MeasurementName(r, run), Procs: 1, Process: process, Order: order, Iterations: x.Done() + x.Unsuccessful(), Values: loadtext.PartFigures(x, x.Latency, x.Unsuccessful()),
 		Seed: r.Load.Seed, Start: run.Begin, Elapsed: int64(x.Elapsed), Invalid: x.InvalidReason(),
 	}
 	if order == len(r.Measurements)-1 { // growth is measured over the entire run
@@ -62,7 +63,7 @@ func writeRunArtifacts(r *loadresult.Result, dir, process string, order int, run
 		}
 		series.Columns = append(series.Columns, latencyseries.Columns(part.Name, latencies, failed)...)
 		if i >= 0 {
-			s.Kinds = append(s.Kinds, artifact.Kind{Tag: part.Name, Name: partName(s.Name, part), Iterations: part.Latency.Count() + part.Failed, Values: valuesOf(x, part.Latency, part.Failed)})
+			s.Kinds = append(s.Kinds, artifact.Kind{Tag: part.Name, Name: loadtext.PartName(s.Name, part), Iterations: part.Latency.Count() + part.Failed, Values: loadtext.PartFigures(x, part.Latency, part.Failed)})
 		}
 	}
 	return errors.Join(artifact.WriteSeries(dir, series), artifact.WriteLatency(dir, log), artifact.WriteSample(dir, s))

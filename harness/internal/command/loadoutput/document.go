@@ -68,7 +68,7 @@ func labelled(tone document.Tone, label, text string) document.Text {
 // addGaps adds what was not measured, or not exactly.
 func addGaps(d *document.Document, r *loadresult.Result) {
 	if r.Stopped == nil && slices.ContainsFunc(r.Measurements, func(run loadresult.Measurement) bool { return run.Result.Invalid != "" }) {
-		addLines(d, LateGeneratorRemedy)
+		addLines(d, loadresult.LateGeneratorRemedy)
 	}
 	addLines(d, lagNote(r), r.CurveGap())
 	if r.Stopped != nil {
@@ -83,7 +83,7 @@ func addGaps(d *document.Document, r *loadresult.Result) {
 func addFailures(d *document.Document, r *loadresult.Result) {
 	for _, run := range r.Measurements {
 		if n := run.Result.Dropped; n > 0 {
-			addLines(d, r.RowName(run)+": "+DroppedText(n))
+			addLines(d, r.RowName(run)+": "+loadresult.DroppedText(n))
 		}
 	}
 	for _, run := range r.Measurements {
@@ -158,19 +158,8 @@ func addChecks(d *document.Document, r *loadresult.Result) {
 			d.Add(labelled(document.Good, "holds", check.Title()+", compared "+textfmt.Plural(check.Evaluations, "time")))
 		}
 	}
-	addLines(d, append(r.Checks.Unevaluated(), checkLoadNote(r))...)
+	addLines(d, append(r.Checks.Unevaluated(), r.CheckLoadNote())...)
 }
-
-// checkLoadNote says that checks ran during the measurement, or returns "" if none did.
-func checkLoadNote(r *loadresult.Result) string {
-	if len(r.Checks) == 0 || r.Load.CheckEvery == 0 {
-		return ""
-	}
-	return fmt.Sprintf("The load included the query of one check every %v. All checks also ran afterwards; with --check-every 0, only then.", r.Load.CheckEvery)
-}
-
-// LateGeneratorRemedy follows measurements that are invalid because the load generator was late.
-const LateGeneratorRemedy = "If the generator is late, run it on a different machine from the server, or accept more of its delay with --lag, such as --lag 0.5."
 
 // lagNote says how much of the latencies is the generator's own delay, if that is more than usual in a valid measurement.
 func lagNote(r *loadresult.Result) string {
@@ -184,9 +173,4 @@ func lagNote(r *loadresult.Result) string {
 		return ""
 	}
 	return fmt.Sprintf("Up to %.0f %% of the mean latency is the delay of the load generator. --lag limits that share.", 100*most)
-}
-
-// DroppedText describes a number of dropped transactions.
-func DroppedText(n int64) string {
-	return fmt.Sprintf("dropped: %s still waiting for a client when the run ended", textfmt.Count(int(n), "transaction was", "transactions were"))
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/drive/workload"
 	"github.com/phantomdb/phantomdb/harness/internal/present/livepage"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
+	"github.com/phantomdb/phantomdb/harness/internal/study/loadtext"
 )
 
 // An Output shows or stores a load.
@@ -82,7 +83,7 @@ type Options struct {
 
 // DefineShared defines the flags that load and versus have.
 func (o *Options) DefineShared(fs *flag.FlagSet) {
-	o.defineFile(fs, "out", "`file` for benchmark text, which benchstat and check read; -: standard output, instead of the table", wholefile.BenchmarkText, WriteBenchmarkText)
+	o.defineFile(fs, "out", "`file` for benchmark text, which benchstat and check read; -: standard output, instead of the table", wholefile.BenchmarkText, loadtext.Write)
 	fs.StringVar(&o.Page, "page", "", "`file` for a page with the latencies")
 }
 

@@ -11,12 +11,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness/internal/command/loadoutput"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/capacity"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/slo"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
+	"github.com/phantomdb/phantomdb/harness/internal/study/loadtext"
 	"github.com/phantomdb/phantomdb/harness/load"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -56,7 +56,7 @@ func TestLoadPlanAndProbeAgree(t *testing.T) {
 			r := &loadresult.Result{Load: loadresult.Load{BenchmarkName: "p99", Levels: slo.Levels{level}}}
 			r.Measurements = []loadresult.Measurement{{Load: "100", Result: w.Run(t.Context(), load.Constant(100), 20*time.Second)}}
 			var text bytes.Buffer
-			require.NoError(t, loadoutput.WriteBenchmarkText(r, &text))
+			require.NoError(t, loadtext.Write(r, &text))
 			capacities := capacity.Capacities(results.Read("out.txt", &text), limit)
 			require.Equal(t, []bool{x.holds, x.holds, x.holds}, []bool{r.Verdict().Status == 0, len(capacities) == 1, p.Findings().Status == 0}, "%+v", x)
 			if x.failing == 7 && x.slow == 7 {

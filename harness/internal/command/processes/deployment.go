@@ -10,11 +10,11 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
-	"github.com/phantomdb/phantomdb/harness/internal/command/loadoutput"
 	"github.com/phantomdb/phantomdb/harness/internal/command/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/dbserver"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
+	"github.com/phantomdb/phantomdb/harness/internal/study/loadtext"
 )
 
 // A deployment is a running database of the user. Only SQL reaches it.
@@ -87,7 +87,7 @@ func (d *deployment) meter(ctx context.Context, l loop) (*loadtest.Result, figur
 	if x.Done() == 0 {
 		return nil, nil, loadresult.NoSuccessError(x.Errors)
 	}
-	values := loadoutput.Figures(x)
+	values := loadtext.Figures(x)
 	addHostFigures(values, nil, 0, reading{controller: before}, reading{controller: machineload.ProcessTime(os.Getpid())}, x.Elapsed)
 	return x, values, nil
 }

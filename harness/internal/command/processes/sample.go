@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/machineload"
-	"github.com/phantomdb/phantomdb/harness/internal/command/loadoutput"
 	"github.com/phantomdb/phantomdb/harness/internal/command/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/agent"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
@@ -19,6 +18,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/node/nodeload"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
+	"github.com/phantomdb/phantomdb/harness/internal/study/loadtext"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -83,7 +83,7 @@ func (b *bed) meter(ctx context.Context, l loop) (*loadtest.Result, figures, err
 	if err != nil {
 		return nil, nil, err
 	}
-	values := loadoutput.Figures(x)
+	values := loadtext.Figures(x)
 	values[validate.ResidentUnit], values[validate.MemoryLimitUnit] = after.residentBytes, float64(after.memoryBytes)
 	for i := range after.cpu {
 		cpu := float64(after.cpu[i]-before.cpu[i]) / float64(x.Done())

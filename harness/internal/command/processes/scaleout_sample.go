@@ -4,9 +4,9 @@ import (
 	"math"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/harness/internal/command/loadoutput"
 	"github.com/phantomdb/phantomdb/harness/internal/command/validate"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
+	"github.com/phantomdb/phantomdb/harness/internal/study/loadtext"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -96,7 +96,7 @@ func divide(samples []fleetSample, nodes int) scaleOutCase {
 // figures returns the values of a sample. smaller is the size before.
 func (x scaleOutCase) figures(sample int, smaller efficiencyAt) figures {
 	cpu := x.cluster.cpu[sample]
-	values := figures(loadoutput.Figures(x.cluster.results[sample][0]))
+	values := figures(loadtext.Figures(x.cluster.results[sample][0]))
 	if slices.ContainsFunc(x.reference.results[sample], func(r *loadtest.Result) bool { return hasManyErrors(r) || r.InvalidReason() != "" }) {
 		values["invalid"] = 1
 	}

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/command/loadoutput"
+	"github.com/phantomdb/phantomdb/harness/internal/study/loadtext"
 )
 
 var notInBenchmarkName = regexp.MustCompile(`[^\pL\pN.:_]+`)
@@ -14,7 +14,7 @@ var notInBenchmarkName = regexp.MustCompile(`[^\pL\pN.:_]+`)
 // writeBenchmarks writes a line for each row, side and pair. benchstat -col /server compares them.
 func (r *report) writeBenchmarks(w io.Writer) error {
 	var b strings.Builder
-	loadoutput.WriteTextHeader(&b)
+	loadtext.WriteHeader(&b)
 	fmt.Fprintf(&b, "# server: %s\n", r.Server)
 	for _, c := range counts {
 		fmt.Fprintf(&b, "Unit %s/op better=lower assume=exact\n", strings.ReplaceAll(c.name, " ", "-"))
@@ -35,7 +35,7 @@ func (r *report) writeBenchmarks(w io.Writer) error {
 			}
 		}
 	}
-	loadoutput.WriteTextTrailer(&b, true)
+	loadtext.WriteTrailer(&b, true)
 	_, err := io.WriteString(w, b.String())
 	return err
 }

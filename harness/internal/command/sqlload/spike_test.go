@@ -19,6 +19,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/present/livepage"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadrun"
+	"github.com/phantomdb/phantomdb/harness/internal/study/loadtext"
 )
 
 // A crowdedServer slows down with the number of concurrent statements, and keeps running those whose client has timed out.
@@ -92,7 +93,7 @@ func loadMockUntil(t *testing.T, interrupt time.Duration, dial pgconn.DialFunc, 
 	out, r, status := runMock(t, interrupt, dial, append([]string{mockAddress, "-s=1", "-c=20", "--warmup=0s"}, args...)...)
 	require.Equal(t, r.Verdict().Status, status, out)
 	var text strings.Builder
-	require.NoError(t, loadoutput.WriteBenchmarkText(r, &text))
+	require.NoError(t, loadtext.Write(r, &text))
 	return out + text.String(), r
 }
 
@@ -120,7 +121,7 @@ func printed(t *testing.T, r *loadresult.Result) string {
 	for _, o := range new(loadoutput.Options).List(nil, nil, nil) {
 		require.NoError(t, o.Finish(&cli.Console{Out: &text}, r))
 	}
-	require.NoError(t, loadoutput.WriteBenchmarkText(r, &text))
+	require.NoError(t, loadtext.Write(r, &text))
 	return text.String()
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 
@@ -88,11 +89,32 @@ func runVersus(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 		}
 		return FailureStatus(err)
 	}
-	if err := v.WriteResults(c, o.Path("out"), o.Page); err != nil {
+	if err := showComparison(c, v, o.Path("out"), o.Page); err != nil {
 		cli.Complain(c, "versus", err)
 		return cli.StatusBadInput
 	}
 	return v.Status()
+}
+
+// showComparison prints the results, and writes the files that the user asked for.
+func showComparison(c *cli.Console, v *versus.Comparison, out, page string) error {
+	err := cli.Show(c, func() {
+		if out == "-" {
+			v.WriteBenchmarkText(c.Out)
+		} else {
+			v.Document().Print(c)
+		}
+	}, cli.JSON(&v.JSON, v.Record()))
+	if out != "" && out != "-" {
+		err = errors.Join(err, wholefile.Write(out, func(w io.Writer) error {
+			v.WriteBenchmarkText(w)
+			return nil
+		}))
+	}
+	if page != "" {
+		err = errors.Join(err, wholefile.Write(page, v.PublishedDocument().WriteHTML))
+	}
+	return err
 }
 
 // parseVersus parses and validates the arguments of the versus command, and reads its workload. It also prints any error. If a flag

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/read/redact"
 )
 
@@ -84,3 +85,11 @@ func (r *Result) abortText() string {
 	}
 	return fmt.Sprintf("Transactions failed with other errors than conflicts: %v", errs)
 }
+
+// DroppedText describes a number of dropped transactions.
+func DroppedText(n int64) string {
+	return fmt.Sprintf("dropped: %s still waiting for a client when the run ended", textfmt.Count(int(n), "transaction was", "transactions were"))
+}
+
+// LateGeneratorRemedy follows measurements that are invalid because the load generator was late.
+const LateGeneratorRemedy = "If the generator is late, run it on a different machine from the server, or accept more of its delay with --lag, such as --lag 0.5."

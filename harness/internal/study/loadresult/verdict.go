@@ -206,3 +206,11 @@ func (r *Result) SkippedFaultsText() string {
 	}
 	return text
 }
+
+// CheckLoadNote says that checks ran during the measurement, or returns "" if none did.
+func (r *Result) CheckLoadNote() string {
+	if len(r.Checks) == 0 || r.Load.CheckEvery == 0 {
+		return ""
+	}
+	return fmt.Sprintf("The load included the query of one check every %v. All checks also ran afterwards; with --check-every 0, only then.", r.Load.CheckEvery)
+}

@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/command/loadoutput"
+	"github.com/phantomdb/phantomdb/harness/internal/study/loadtext"
 )
 
-// A record is the output of --json.
-type record struct {
+// A Record is the output of --json.
+type Record struct {
 	Status   int            `json:"status"`
 	Sentence string         `json:"sentence"`
 	Servers  []serverRecord `json:"servers"`
@@ -27,8 +27,10 @@ type roundRecord struct {
 	Figures map[string]float64 `json:"figures"`
 }
 
-func (v *Comparison) record(t table) record {
-	r := record{Status: v.Status(), Sentence: strings.Join(slices.Concat(t.Checks, t.Ratios), "; ")}
+// Record returns the results for programs.
+func (v *Comparison) Record() Record {
+	t := v.table().published()
+	r := Record{Status: v.Status(), Sentence: strings.Join(slices.Concat(t.Checks, t.Ratios), "; ")}
 	for i, x := range v.compared {
 		s := serverRecord{Name: x.name, Facts: map[string]string{}, Capacity: x.capacities, Rounds: []roundRecord{}}
 		for _, fact := range t.Facts {
@@ -36,7 +38,7 @@ func (v *Comparison) record(t table) record {
 		}
 		for k, rate := range v.Rates {
 			for _, round := range x.runs[k] {
-				s.Rounds = append(s.Rounds, roundRecord{rate, loadoutput.Figures(round)})
+				s.Rounds = append(s.Rounds, roundRecord{rate, loadtext.Figures(round)})
 			}
 		}
 		r.Servers = append(r.Servers, s)

@@ -2,7 +2,6 @@ package versus
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -14,12 +13,10 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/base/paired"
-	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
-	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
-	"github.com/phantomdb/phantomdb/harness/internal/command/loadoutput"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/loadtest"
 	"github.com/phantomdb/phantomdb/harness/internal/read/redact"
 	"github.com/phantomdb/phantomdb/harness/internal/study/loadresult"
+	"github.com/phantomdb/phantomdb/harness/internal/study/loadtext"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -183,7 +180,7 @@ func (v *Comparison) invalidRuns() (all []string) {
 		}
 	}
 	if wasLate {
-		all = append(all, loadoutput.LateGeneratorRemedy)
+		all = append(all, loadresult.LateGeneratorRemedy)
 	}
 	return all
 }
@@ -204,7 +201,7 @@ func (v *Comparison) failures() (all []string) {
 			all = append(all, x.name+": "+line)
 		}
 		if dropped > 0 {
-			all = append(all, x.name+": "+loadoutput.DroppedText(dropped))
+			all = append(all, x.name+": "+loadresult.DroppedText(dropped))
 		}
 	}
 	return all
@@ -262,25 +259,10 @@ func (v *Comparison) ratios() (all []string) {
 	return all
 }
 
-// WriteResults prints the table, and writes the files that the user asked for.
-func (v *Comparison) WriteResults(c *cli.Console, out, page string) error {
-	t := v.table()
-	published := t
-	published.Ratios, published.Checks = redacted(t.Ratios), redacted(t.Checks)
-	errs := []error{cli.Show(c, func() {
-		if out == "-" {
-			v.writeBenchmarkText(c.Out)
-		} else {
-			t.print(c, fmt.Sprintf("%s, %d clients, %s of %v", v.Config.Title(), v.Config.Clients, textfmt.Plural(v.Rounds, "round"), v.Config.Length))
-		}
-	}, cli.JSON(&v.JSON, v.record(published)))}
-	if out != "" && out != "-" {
-		errs = append(errs, wholefile.Write(out, func(w io.Writer) error { v.writeBenchmarkText(w); return nil }))
-	}
-	if page != "" {
-		errs = append(errs, wholefile.Write(page, func(w io.Writer) error { return v.writePage(w, published) }))
-	}
-	return errors.Join(errs...)
+// published returns the table for a file.
+func (t table) published() table {
+	t.Ratios, t.Checks = redacted(t.Ratios), redacted(t.Checks)
+	return t
 }
 
 // redacted returns lines for a file. The errors of a server can quote rows.
@@ -291,48 +273,28 @@ func redacted(lines []string) (all []string) {
 	return all
 }
 
-// print prints the wrong results in red and the ratios, and then the facts and figures with a column for each server.
-func (t table) print(c *cli.Console, heading string) {
-	for _, line := range t.Checks {
-		fmt.Fprintln(c.Out, c.Paint(cli.Red, line))
-	}
-	fmt.Fprintf(c.Out, "%s\n\n%s\n\n", strings.Join(t.Ratios, "\n"), heading)
-	table := &cli.Table{Head: append([]string{""}, t.Servers...), Right: make([]bool, len(t.Servers)+1)}
-	for i := range t.Servers {
-		table.Right[i+1] = true
-	}
-	for _, r := range slices.Concat(t.Facts, []row{{Cells: make([]string, len(t.Servers))}}, t.Figures) {
-		row := []cli.Cell{cli.Text(r.Name, cli.Plain)}
-		for _, text := range r.Cells {
-			row = append(row, cli.Text(text, cli.Plain))
-		}
-		table.Add(row...)
-	}
-	table.Write(c, c.Out)
-}
-
-// writeBenchmarkText writes benchmark text, in which the server is a part of each name: benchstat -col /server compares them.
-func (v *Comparison) writeBenchmarkText(w io.Writer) {
-	loadoutput.WriteTextHeader(w)
+// WriteBenchmarkText writes benchmark text, in which the server is a part of each name: benchstat -col /server compares them.
+func (v *Comparison) WriteBenchmarkText(w io.Writer) {
+	loadtext.WriteHeader(w)
 	_ = measure.WriteUnits(w)
 	for _, x := range v.compared {
-		name := loadoutput.CaseName(&x.run.Result.Load, "server="+strings.NewReplacer(":", "-", " ", "-", "/", "-").Replace(x.name))
+		name := loadtext.CaseName(&x.run.Result.Load, "server="+strings.NewReplacer(":", "-", " ", "-", "/", "-").Replace(x.name))
 		for _, r := range x.capacityRuns {
-			loadoutput.WriteResultLines(w, name+"/load=max", r)
+			loadtext.WriteResultLines(w, name+"/load=max", r)
 		}
 		for i, rate := range v.Rates {
 			name := fmt.Sprintf("%s/rate=%g", name, rate)
 			for _, r := range x.runs[i] {
-				loadoutput.WriteResultLines(w, name, r)
+				loadtext.WriteResultLines(w, name, r)
 			}
 			if why := v.skipReason(x, i); why != "" {
 				fmt.Fprintf(w, "%s\t1\t1 invalid\n", name)
-				loadoutput.WriteSkipComment(w, name, why)
+				loadtext.WriteSkipComment(w, name, why)
 			}
 		}
 	}
-	loadoutput.WriteComments(w, redacted(slices.Concat(v.WrongResults(), v.unevaluatedChecks())))
-	loadoutput.WriteTextTrailer(w, v.Status() != cli.StatusMiss)
+	loadtext.WriteComments(w, redacted(slices.Concat(v.WrongResults(), v.unevaluatedChecks())))
+	loadtext.WriteTrailer(w, v.Status() != cli.StatusMiss)
 }
 
 // Status returns the exit status: StatusMiss for wrong results, and StatusMissing for a check without an answer, a failing script, a

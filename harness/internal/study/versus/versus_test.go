@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -64,24 +66,37 @@ func TestComparisonOfServers(t *testing.T) {
 	require.Equal(t, []string{"2 ms", "4 ms"}, cells["p50 at 100"])
 	require.Equal(t, []string{"2 ms", "above its capacity"}, cells["p99 at 500"])
 
-	record := v.record(table)
+	record := v.Record()
 	require.Equal(t, table.Ratios[0], record.Sentence)
 	require.InDelta(t, 4e6, record.Servers[1].Rounds[0].Figures["p50-ns"], 1e5)
 	_, err := json.Marshal(record)
 	require.NoError(t, err)
 
 	var page, text bytes.Buffer
-	require.NoError(t, v.writePage(&page, table))
+	require.NoError(t, v.PublishedDocument().WriteHTML(&page))
 	require.NotContains(t, page.String(), "<two>")
-	_, data, _ := strings.Cut(page.String(), `id="data">`)
+	_, data, _ := strings.Cut(page.String(), `<script type="application/json">`)
 	var shown livepage.LoadChart
 	require.NoError(t, json.NewDecoder(strings.NewReader(data)).Decode(&shown))
 	require.Equal(t, "<two>", shown.Lines[1].Name)
 	require.Equal(t, []float64{100, 500}, shown.Rates)
 	require.InDelta(t, 4e6, shown.Lines[1].Nanos[0], 1e5)
 	require.True(t, math.IsNaN(shown.Lines[1].Nanos[1]))
-	v.writeBenchmarkText(&text)
+	v.WriteBenchmarkText(&text)
 	require.Regexp(t, regexp.MustCompile(`(?m)^BenchmarkLoad/script=order/clients=5/server=one/rate=100\t2000\t`), text.String())
+}
+
+// The errors of a server can quote rows.
+func TestOnlyTheTerminalGetsWholeErrors(t *testing.T) {
+	v := compared(t)
+	v.compared[0].run.Result.InternalError = `ERROR: bad value "swordfish" (SQLSTATE XX000)`
+	var text, files bytes.Buffer
+	v.Document().Print(&cli.Console{Out: &text})
+	require.Regexp(t, `^wrong: one: .*swordfish.*\n.*\n\nno ratio of <two> to one`, text.String())
+	require.NoError(t, v.PublishedDocument().WriteHTML(&files))
+	require.NoError(t, json.NewEncoder(&files).Encode(v.Record()))
+	v.WriteBenchmarkText(&files)
+	require.NotContains(t, files.String(), "swordfish")
 }
 
 // Servers that do not promise the same get no ratio.
@@ -167,7 +182,7 @@ func TestRequestedRateAboveCapacity(t *testing.T) {
 	v.HasRates = true
 	require.Contains(t, v.table().Ratios, "<two> was not measured at 500: its capacity is only 310 transactions per second")
 	var text bytes.Buffer
-	v.writeBenchmarkText(&text)
+	v.WriteBenchmarkText(&text)
 	set := results.Read("out.txt", &text)
 	last := set.Samples[len(set.Samples)-1]
 	require.True(t, last.Invalid)
@@ -259,9 +274,16 @@ func TestServersOfArguments(t *testing.T) {
 	}
 }
 
-// cutScript reports the width of the page, and how many of its tables must be scrolled sideways.
+// cutScript reports the width of the page, and how many of its tables hide the last server when they are scrolled to their right end.
+// On a phone the name of the row must stay in view too.
 const cutScript = `addEventListener("load", () => parent.postMessage(document.documentElement.scrollWidth + " px, cut: " +
-	[...document.querySelectorAll(".scroll")].filter((e) => e.scrollWidth > e.clientWidth).length, "*"));`
+	[...document.querySelectorAll(".scroll")].filter((e) => {
+		e.scrollLeft = e.scrollWidth;
+		const box = e.getBoundingClientRect(), row = e.querySelector("tbody tr");
+		if (!row || !box.width) return false;
+		const name = row.firstElementChild.getBoundingClientRect(), last = row.lastElementChild.getBoundingClientRect();
+		return (innerWidth <= 700 && name.left < box.left - 1) || last.left < name.right - 1 || last.right > box.right + 1;
+	}).length, "*"));`
 
 func TestVersusPageInChromium(t *testing.T) {
 	slowtest.Mark(t)
@@ -269,6 +291,8 @@ func TestVersusPageInChromium(t *testing.T) {
 	v := compared(t)
 	v.compared = slices.Repeat(v.compared, 3)
 	var page bytes.Buffer
-	require.NoError(t, v.writePage(&page, v.table()))
-	require.Equal(t, []string{"390 px, cut: 0", "768 px, cut: 0"}, pagetest.Open(t, chromium, page.String(), cutScript, false, 390, 768))
+	require.NoError(t, v.PublishedDocument().WriteHTML(&page))
+	sum := sha256.Sum256([]byte(cutScript))
+	allowing := strings.Replace(page.String(), "script-src ", "script-src 'sha256-"+base64.StdEncoding.EncodeToString(sum[:])+"' ", 1)
+	require.Equal(t, []string{"390 px, cut: 0", "768 px, cut: 0"}, pagetest.Open(t, chromium, allowing, cutScript, false, 390, 768))
 }

@@ -1,4 +1,4 @@
-package loadoutput
+package loadtext
 
 import (
 	"cmp"
@@ -18,14 +18,14 @@ import (
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// WriteTextHeader writes the first lines of benchmark text.
-func WriteTextHeader(w io.Writer) {
+// WriteHeader writes the first lines of benchmark text.
+func WriteHeader(w io.Writer) {
 	fmt.Fprintf(w, "goos: %s\ngoarch: %s\npkg: %s\n", runtime.GOOS, runtime.GOARCH, benchtext.LoadPackage)
 }
 
-// WriteTextTrailer writes the last line of go test, so that tools know that the results are complete. If the database
+// WriteTrailer writes the last line of go test, so that tools know that the results are complete. If the database
 // has lost data, it is FAIL.
-func WriteTextTrailer(w io.Writer, passed bool) {
+func WriteTrailer(w io.Writer, passed bool) {
 	if passed {
 		fmt.Fprintln(w, "PASS")
 	} else {
@@ -33,10 +33,10 @@ func WriteTextTrailer(w io.Writer, passed bool) {
 	}
 }
 
-// WriteBenchmarkText writes the summary in Go's benchmark format: the server's settings, the lines of each run with its
+// Write writes the summary in Go's benchmark format: the server's settings, the lines of each run with its
 // faults and spike, and the results of the checks. A run that stopped early or has no results is marked as incomplete, and gets no PASS.
-func WriteBenchmarkText(r *loadresult.Result, w io.Writer) error {
-	WriteTextHeader(w)
+func Write(r *loadresult.Result, w io.Writer) error {
+	WriteHeader(w)
 	// As comments: benchstat compares no results whose configuration lines differ, and two versions of a server are what users compare.
 	fmt.Fprintf(w, "# server: %s\n", r.Server.Version)
 	for _, name := range slices.Sorted(maps.Keys(r.Server.Settings)) {
@@ -47,7 +47,7 @@ func WriteBenchmarkText(r *loadresult.Result, w io.Writer) error {
 	}
 	_ = measure.WriteUnits(w)
 	for _, run := range r.Measurements {
-		name, x := benchmarkName(r, run), run.Result
+		name, x := MeasurementName(r, run), run.Result
 		WriteResultLines(w, name, x)
 		if x.Invalid != "" {
 			continue
@@ -60,9 +60,9 @@ func WriteBenchmarkText(r *loadresult.Result, w io.Writer) error {
 		writeSpikeLine(w, name, run.Spike())
 	}
 	if len(r.Measurements) > 0 {
-		writeLinesOfWholeRun(r, w, benchmarkName(r, r.Measurements[len(r.Measurements)-1]))
+		writeLinesOfWholeRun(r, w, MeasurementName(r, r.Measurements[len(r.Measurements)-1]))
 	}
-	WriteComments(w, append(r.Checks.Unevaluated(), checkLoadNote(r), r.SkippedFaultsText(), r.TerminalRate().String()))
+	WriteComments(w, append(r.Checks.Unevaluated(), r.CheckLoadNote(), r.SkippedFaultsText(), r.TerminalRate().String()))
 	incomplete := ""
 	if r.Stopped != nil {
 		incomplete = r.Stopped.Text
@@ -73,7 +73,7 @@ func WriteBenchmarkText(r *loadresult.Result, w io.Writer) error {
 		fmt.Fprintf(w, "%s%v\n", results.IncompleteMark, incomplete)
 	}
 	if passed := len(r.CorrectnessErrors()) == 0; !passed || incomplete == "" {
-		WriteTextTrailer(w, passed)
+		WriteTrailer(w, passed)
 	}
 	return nil
 }
@@ -89,8 +89,8 @@ func writeLinesOfWholeRun(r *loadresult.Result, w io.Writer, name string) {
 	}
 }
 
-// benchmarkName returns the name of a measurement in benchmark text.
-func benchmarkName(r *loadresult.Result, run loadresult.Measurement) string {
+// MeasurementName returns the name of a measurement in benchmark text.
+func MeasurementName(r *loadresult.Result, run loadresult.Measurement) string {
 	load := "load=" + cmp.Or(run.Load, "max")
 	switch r.Load.Shape {
 	case loadresult.ReplayedLog:
@@ -124,7 +124,7 @@ func WriteComments(w io.Writer, texts []string) {
 // overloaded or interrupted result it adds a comment with the reason.
 func WriteResultLines(w io.Writer, name string, x *loadtest.Result) {
 	for _, k := range x.Parts {
-		writeValues(w, partName(name, k), k.Latency.Count()+k.Failed, valuesOf(x, k.Latency, k.Failed))
+		writeValues(w, PartName(name, k), k.Latency.Count()+k.Failed, PartFigures(x, k.Latency, k.Failed))
 	}
 	if why := x.InvalidReason(); why != "" {
 		WriteSkipComment(w, name, why)
@@ -134,8 +134,8 @@ func WriteResultLines(w io.Writer, name string, x *loadtest.Result) {
 // WriteSkipComment writes why a sample does not count, in the form that phantom check quotes.
 func WriteSkipComment(w io.Writer, name, why string) { fmt.Fprintf(w, "# skipped %s: %s\n", name, why) }
 
-// partName returns the name of a kind's benchmark, and name itself for the sum of all kinds.
-func partName(name string, k loadtest.KindResult) string {
+// PartName returns the name of a kind's benchmark, and name itself for the sum of all kinds.
+func PartName(name string, k loadtest.KindResult) string {
 	return strings.TrimSuffix(name+"/kind="+k.Name, "/kind=")
 }
 
@@ -150,11 +150,13 @@ func writeValues(w io.Writer, name string, transactions int64, values map[string
 }
 
 // Figures returns the figures of all transactions of a measurement, by their units.
-func Figures(x *loadtest.Result) map[string]float64 { return valuesOf(x, x.Latency, x.Unsuccessful()) }
+func Figures(x *loadtest.Result) map[string]float64 {
+	return PartFigures(x, x.Latency, x.Unsuccessful())
+}
 
-// valuesOf returns the figures of a line, by their units. An overloaded or interrupted result is invalid and has no latencies, because they
+// PartFigures returns the figures of a line, by their units. An overloaded or interrupted result is invalid and has no latencies, because they
 // depend on how long the run lasted.
-func valuesOf(x *loadtest.Result, h *measure.Histogram, failed int64) map[string]float64 {
+func PartFigures(x *loadtest.Result, h *measure.Histogram, failed int64) map[string]float64 {
 	if x.Invalid != "" {
 		return map[string]float64{"invalid": 1}
 	}

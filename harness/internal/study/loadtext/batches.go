@@ -1,4 +1,4 @@
-package loadoutput
+package loadtext
 
 import (
 	"io"
@@ -50,7 +50,7 @@ func writeBatches(w io.Writer, name string, m loadresult.Measurement) {
 				}
 			}
 			if len(values) > 0 {
-				writeValues(w, partName(name, part)+benchtext.BatchSuffix, max(k.Count()+k.Failed, 1), values)
+				writeValues(w, PartName(name, part)+benchtext.BatchSuffix, max(k.Count()+k.Failed, 1), values)
 			}
 		}
 	}
