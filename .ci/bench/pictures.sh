@@ -42,7 +42,7 @@ measure_gate() {
 		$(cmark-gfm --unsafe -e table "$out"/gate/_artifacts/gate/*/summary.md)
 	END
 	stamp && printed <"$out/gate.out"
-	picture comment "$out/comment.html" 1100 455 'body { font: 14px/1.5 sans-serif; color: #1f2328; margin: 0 20px } h2 { border-bottom: 1px solid #d1d9e0 }
+	picture comment "$out/comment.html" 1100 680 'body { font: 14px/1.5 sans-serif; color: #1f2328; margin: 0 20px } h2 { border-bottom: 1px solid #d1d9e0 }
 		table { border-collapse: collapse } td, th { border: 1px solid #d1d9e0; padding: 6px 9px; white-space: nowrap } a { color: #0969da }
 		code { font-size: 12px; background: #f0f1f2 } pre { overflow: clip; background: #f0f1f2; padding: 12px }'
 	grep -h ^Benchmark "$out"/gate/_artifacts/gate/*/head.txt

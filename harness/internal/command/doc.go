@@ -6,7 +6,6 @@
 //	run           measures the working tree
 //	scaling       phantom scale: measures at several sizes
 //	gate          decides whether a change is slower
-//	gatepage      the gate's page
 //	bisect        finds the commit that is slower
 //	check         check, compare, report and bands, which read result files
 //	report        the page of a run or a trend

@@ -174,8 +174,11 @@ func (q *bisectedQuantity) stepItem(s *bisectStep, withCause bool) reportItem {
 	}
 	cause := *s.Cause
 	cause.Moved = slices.DeleteFunc(slices.Clone(cause.Moved), func(m regression.Move) bool { return m.Unit == q.Unit })
-	for _, line := range cause.Sentences() {
-		add(line)
+	if f := cause.Finding(); f.Summary != "" {
+		add(f.Summary)
+		for _, line := range f.Evidence {
+			add(line)
+		}
 	}
 	if len(s.Changed) > 0 {
 		add("changed: " + textfmt.ListFirst(s.Changed, maxListedCommits))

@@ -155,8 +155,8 @@ func writeComparison(c *cli.Console, r *compare.Comparison, all bool) {
 
 // writeComparisonTable prints the rows and their geometric means. Unless all is set, a long table omits equivalent rows.
 func writeComparisonTable(c *cli.Console, r *compare.Comparison, all bool) {
-	rows, others := benchio.SelectRows(r.WorstFirst(), all,
-		func(r *compare.Row) verdict.Change { return verdict.Change(r.Label()) },
+	rows, _, others := benchio.SelectRows(r.WorstFirst(), all,
+		(*compare.Row).Label,
 		func(r *compare.Row) bool { return r.Verdict == verdict.Regress || r.Doubt })
 	t := cli.Table{Head: []string{"verdict", "benchmark", "unit", "old", "", "new", "", "change", "", ""}, Right: []bool{false, false, false, true, true, true, true, true, false, false}}
 	several := slices.ContainsFunc(r.Rows, func(row *compare.Row) bool { return row.Package != r.Rows[0].Package })
@@ -186,6 +186,6 @@ func writeComparisonTable(c *cli.Console, r *compare.Comparison, all bool) {
 		t.Write(c, c.Out)
 	}
 	if others != "" {
-		fmt.Fprintln(c.Out, others)
+		fmt.Fprintf(c.Out, "%s; %s\n", others, benchio.AllRowsHint)
 	}
 }

@@ -80,7 +80,7 @@ regress +Work/k=5-2 .* example.com/b
 regress +Work/k=3-2 .* example.com/a
 improve +Work/k=4-2 .* example.com/a
 `, out)
-	require.Contains(t, out, "not shown: 37 equivalent; --all shows every row\n\n")
+	require.Contains(t, out, "more rows: 37 equivalent; --all shows every row\n\n")
 	out, _, _ = phantom(t, clitest.NoGo, "compare", f[0], f[1], "--all")
 	require.Equal(t, 40, strings.Count(out, "  Work/k="))
 	out, _, _ = phantom(t, clitest.NoGo, "compare", f[0], f[1], "--markdown")

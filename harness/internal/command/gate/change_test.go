@@ -106,7 +106,7 @@ func TestGateMeasuresWhatExecutesTheChange(t *testing.T) {
 		{Name: "shop_test.go", Why: "both sides run the head's tests and test data"},
 	}, r.Files)
 	require.Regexp(t, `\nBroken: both sides: shop_test.go:\d+: no server\n`, out)
-	require.Regexp(t, `\nCrash/first: both sides: panic: out of stock.*\n  shop.BenchmarkCrash.func1.1 at shop_test.go:\d+\n`, out)
+	require.Regexp(t, `\nCrash/first:\n  both sides: panic: out of stock.*\n    shop.BenchmarkCrash.func1.1 at shop_test.go:\d+\n`, out)
 }
 
 func TestEachKindOfChangeIsFound(t *testing.T) {

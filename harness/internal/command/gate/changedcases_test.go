@@ -95,7 +95,7 @@ func TestGateSelectsChangedPackages(t *testing.T) {
 	benchtest.Write(t, "none/none.go", "package none\n\nvar X int\n")
 	out, errs, status := x.gate(t.Context())
 	require.Zero(t, status, errs)
-	require.Contains(t, out, "\nnot measured: none/none.go: no benchmark imports its package\nnothing regressed: no benchmark executes the change\n")
+	require.Regexp(t, `(?s)^nothing regressed: no benchmark executes the change\n.*\nnot measured: none/none.go: no benchmark imports its package\n`, out)
 
 	benchtest.Write(t, "other/work.go", "package tiny\n\nconst allocations, hits = 3, 0.9\n")
 	out, errs, status = x.quickGate(t.Context(), "--pairs", "6", "--confirm", "9", "--benchtime", "100x")

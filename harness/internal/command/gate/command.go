@@ -13,7 +13,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/program"
 	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
-	"github.com/phantomdb/phantomdb/harness/internal/command/gatepage"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/gorunner"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
@@ -75,7 +74,7 @@ benchstat, ratios.txt for trend, gate.json, summary.md, report.html. The same co
 an interrupted gate, and prints a finished verdict again without measuring, so
 that a gate cannot be retried until it passes. Remove the directory to start over.
 
-The worst rows come first, and a long table omits equivalent rows: --all
+The worst rows come first, and a long table folds equivalent rows: --all
 shows every row, as gate.json does.
 
 The verdicts are regress, improve, equivalent (any effect is below the threshold of
@@ -84,7 +83,7 @@ for memory, below the detectable effect),
 inconclusive (more pairs would decide), unstable (they would not), invalid, new and gone.
 
 With --budget each benchmark is measured until it is decided, and the gate ends when all
-are. The times, or whole benchmarks, for which no time remains are left out. The last
+are. The times, or whole benchmarks, for which no time remains are left out. The first
 line counts them, and all else that has no verdict.
 
 An intended regression passes if the message of a commit between both sides has
@@ -262,11 +261,9 @@ func (m *gateRun) writeResults(r *regression.Record) error {
 
 // writeResults writes a record to a directory, with the benchmark text of base, head and their ratios, and prints its verdicts.
 func writeResults(c *cli.Console, s *gateSpec, dir string, r *regression.Record, texts [3]func(io.Writer) error) error {
-	page := func(w io.Writer) error {
-		return gatepage.WritePage(w, r, func(name string) ([]byte, error) { return readFlameGraph(dir, name) })
-	}
+	d := gateDocument(r, s, dir)
 	var forms []*benchio.Output
-	writers := append(texts[:], r.WriteJSON, r.WriteMarkdown, page)
+	writers := append(texts[:], r.WriteJSON, d.WriteMarkdown, d.WriteHTML)
 	for i, name := range []string{"base.txt", "head.txt", "ratios.txt", "gate.json", "summary.md", "report.html"} {
 		forms = append(forms, &benchio.Output{Flag: "--out", Quiet: true, File: filepath.Join(dir, name), Write: writers[i]})
 	}
@@ -274,7 +271,7 @@ func writeResults(c *cli.Console, s *gateSpec, dir string, r *regression.Record,
 		return err
 	}
 	fmt.Fprintf(c.Err, "wrote base.txt, head.txt, gate.json, summary.md and report.html to %s\n", benchio.RelativePath(dir))
-	return cli.Show(c, func() { writeGate(c, r, s) }, s.json.Of(r.WriteJSON))
+	return cli.Show(c, func() { d.Print(c) }, s.json.Of(r.WriteJSON))
 }
 
 // runMerge writes the results of a comparison from those of its shards, and returns its exit status.

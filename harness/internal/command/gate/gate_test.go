@@ -47,7 +47,7 @@ func TestGateOfRevisions(t *testing.T) {
 	require.Regexp(t, `regress +ns/op .* \+20.0 % .* 9 +example.com/tiny Work/k=1\n`, out)
 	require.Contains(t, out, "why Work/k=1:\n  ns/op +20.0 %")
 	require.Contains(t, out, "Changed files that these benchmarks depend on: work.go.\n")
-	require.Regexp(t, `1 regressed
+	require.Regexp(t, `(?s)^1 regressed; worst: .*
 to repeat only these: PHANTOM_NODES=3 go tool phantom gate [0-9a-f]{12} --packages=. --bench='\^BenchmarkWork\$/\^k=1\$'
 $`, out)
 	benchtest.NoTrees(t)
@@ -175,7 +175,7 @@ func TestGateReportsTheCause(t *testing.T) {
 `, out)
 	text, err := os.ReadFile("kept/summary.md")
 	require.NoError(t, err)
-	require.Contains(t, string(text), "## Performance gate: 2 regressed\n")
+	require.Contains(t, string(text), "## Performance gate: 2 regressed; worst: Work/k=1 ns/op ")
 	require.Contains(t, string(text), "- CPU of tiny.Work: 1µs to 1.5µs per operation\n")
 	require.Contains(t, string(text), "go tool phantom gate base head --packages=. ")
 	for _, side := range []string{"base", "head"} {
@@ -208,7 +208,7 @@ func TestGateResumes(t *testing.T) {
 	require.Contains(t, errs, "phantom gate: interrupted; the same command resumes from ")
 	out, errs, status := s.gate(t.Context(), short...)
 	require.Equal(t, cli.StatusMiss, status, errs)
-	require.Contains(t, out, "2 regressed\n")
+	require.Regexp(t, "^2 regressed; worst: ", out)
 	require.Contains(t, errs, "phantom gate: resuming from ")
 	require.Equal(t, 2*(8+12)+2+2*experiment.ProfileRuns, s.runs, "one pair was measured twice")
 
@@ -235,12 +235,12 @@ func TestGateFailsClosed(t *testing.T) {
 	require.Regexp(t, `gone .* Other\n`, out)
 	require.Regexp(t, `new .* Fresh\n`, out)
 	require.Contains(t, out, "Never: on neither side\n")
-	require.Contains(t, out, "no regression seen, and 2 could not be judged\n")
+	require.Regexp(t, "^no regression seen, and 2 could not be judged; worst: ", out)
 
 	benchtest.Write(t, "head/"+experiment.CasesFile, ". Work/k=1\n. Fresh\n")
 	out, _, status = s.gate(t.Context())
 	require.Zero(t, status, "what is new has nothing to be compared with")
-	require.Regexp(t, "nothing regressed\n$", out)
+	require.Regexp(t, "^nothing regressed\n", out)
 
 	benchtest.Write(t, "head/"+experiment.CasesFile, ". Work/k=1\n")
 	s.line = func(_, _ string, run int) string {
@@ -309,15 +309,16 @@ func TestGateKeepsItsBudget(t *testing.T) {
 		out, errs, status, took := timed("--budget", "40s", "--out", "short")
 		require.Equal(t, cli.StatusMissing, status, errs)
 		require.LessOrEqual(t, took, 40*time.Second, "with the search for causes")
-		require.Contains(t, out, "2 may have regressed\n")
+		require.Regexp(t, "^2 may have regressed; worst: ", out)
 		summary, err := os.ReadFile("short/summary.md")
 		require.NoError(t, err)
-		require.Contains(t, string(summary), "| ⚠️ inconclusive: may differ, and there was no time to measure it again | `Work/k=1` | ns/op |")
+		require.Regexp(t, `\| ⚠️ inconclusive \| ns/op \|.* Work/k=1. \|\n`, string(summary))
+		require.Regexp(t, `Work/k=1 ns/op.*: may differ, and there was no time to measure it again\n`, string(summary))
 
 		out, errs, status, _ = timed("--budget", "20s")
 		require.Equal(t, cli.StatusMissing, status, errs)
 		require.Contains(t, out, "no time for enough pairs: --budget 2m has time for every benchmark\n")
-		require.Contains(t, out, "; times of 1 of 1 benchmark left out\n")
+		require.Contains(t, out, "; times of 1 of 1 benchmark left out; worst: ")
 
 		s.build = time.Hour
 		_, errs, status, _ = timed("--budget", "1m")
@@ -330,7 +331,7 @@ func TestGateKeepsItsBudget(t *testing.T) {
 		}
 		out, errs, status, _ = timed("--budget", "41s")
 		require.Zero(t, status, errs)
-		require.Regexp(t, "nothing regressed; times of 1 of 1 benchmark undecided\n$", out)
+		require.Regexp(t, "^nothing regressed; times of 1 of 1 benchmark undecided\n", out)
 	})
 }
 

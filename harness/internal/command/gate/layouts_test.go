@@ -82,7 +82,7 @@ func TestMovedCodeIsNoRegression(t *testing.T) {
 	s := newLinkScript(t, 1)
 	out, errs, status := s.gate(t.Context())
 	require.Equal(t, cli.StatusMissing, status, out+errs)
-	require.Contains(t, out, "\nno verdict on the CPU cost of 1 benchmark; ", "equal allocations are no pass")
+	require.Regexp(t, "^no verdict on the CPU cost of 1 benchmark; ", out, "equal allocations are no pass")
 	require.NotContains(t, out+errs, "not varied")
 	require.Len(t, slices.Compact(slices.Sorted(slices.Values(s.seeds))), 2*11, "each side of each pair but the first has its own layout")
 

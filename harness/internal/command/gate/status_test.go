@@ -64,29 +64,29 @@ func TestShortBudgetCountsEveryBenchmark(t *testing.T) {
 		for _, args := range [][]string{{"--out", "chosen"}, {"--out", "named", "--bench", "Work"}} {
 			out, errs, status := s.gate(t.Context(), append(args, "--budget", "70s")...)
 			require.Equal(t, cli.StatusMiss, status, errs)
-			require.Contains(t, out, "\n10 regressed; times of 29 of 30 benchmarks left out\n")
+			require.Regexp(t, "^10 regressed; times of 29 of 30 benchmarks left out; worst: ", out)
 			require.Regexp(t, `(?m)^left out +ns/op `, out)
 			require.Regexp(t, `, 24 more: no time for enough pairs: --budget \d+m has time for every benchmark\n`, out)
 			require.Equal(t, regression.Coverage{Benchmarks: 30, TimesLeftOut: 29}, readGateRecord(t, args[1]+"/gate.json").Coverage)
 		}
 		page, err := os.ReadFile("named/summary.md")
 		require.NoError(t, err)
-		require.Contains(t, string(page), "<summary>29 left out</summary>")
+		require.Regexp(t, `<summary>more rows: 24 left out, \d+ equivalent</summary>`, string(page))
 
 		clear(head)
 		out, _, status := s.gate(t.Context(), "--budget", "70s")
 		require.Equal(t, cli.StatusMissing, status)
-		require.Contains(t, out, "\nno regression seen; times of 22 of 30 benchmarks left out\n")
+		require.Regexp(t, "^no regression seen; times of 22 of 30 benchmarks left out\n", out)
 		s.runs = 0
 		out, _, status = s.gate(t.Context(), "--budget", "70s", "--fail-on", "counters")
 		require.Zero(t, status)
-		require.Contains(t, out, "\nno counter regressed; times of 22 of 30 benchmarks left out\n")
+		require.Regexp(t, "^no counter regressed; times of 22 of 30 benchmarks left out\n", out)
 		require.Zero(t, s.runs, "a finished gate knows what it has left out")
 
 		start := time.Now()
 		out, _, status = s.gate(t.Context(), "--budget", "12s", "--fail-on", "counters")
 		require.Equal(t, cli.StatusMissing, status, "allocations were left out too")
-		require.Contains(t, out, "\nno regression seen; 18 of 30 benchmarks left out; times of 12 of 30 benchmarks left out\n")
+		require.Regexp(t, "^no regression seen; 18 of 30 benchmarks left out; times of 12 of 30 benchmarks left out\n", out)
 		require.InDelta(t, 12*time.Second, time.Since(start), float64(time.Second/2))
 	})
 }
@@ -126,7 +126,7 @@ func TestUnlistedBenchmarksAreCounted(t *testing.T) {
 	out, errs, status := x.gate(t.Context(), "base", "head", "--no-turns", "--pairs", "6")
 	require.Zero(t, status, errs)
 	require.Contains(t, errs, "since they skip themselves: example.com/tiny Server\n")
-	require.Contains(t, out, "\nnothing regressed; 1 benchmark skipped\n")
+	require.Regexp(t, "^nothing regressed; 1 benchmark skipped\n", out)
 
 	listStatus = 1
 	out, errs, status = x.gate(t.Context(), "base", "head", "--no-turns", "--pairs", "7", "--bench", "Work")
@@ -153,17 +153,17 @@ func TestGateFlagsThatDecide(t *testing.T) {
 		status int
 		want   string
 	}{
-		{"--all", cli.StatusMiss, `(?s)regress +tps +800 +400 .*\n4 regressed\n`},
-		{"--threshold=Work/k=0 sec/op=25%,allocs/op=10%|--threshold=B/op=30%,Work/k=2=150%", cli.StatusOK, `\nnothing regressed\n$`},
-		{"--threshold=25%,Work/k=1 allocs/op=0%", cli.StatusMiss, `\n2 regressed\n.* --threshold='example.com/tiny Work/k=1 allocs/op=0%' `},
+		{"--all", cli.StatusMiss, `(?s)^4 regressed; worst: .*regress +tps +800 +400 `},
+		{"--threshold=Work/k=0 sec/op=25%,allocs/op=10%|--threshold=B/op=30%,Work/k=2=150%", cli.StatusOK, `^nothing regressed\n`},
+		{"--threshold=25%,Work/k=1 allocs/op=0%", cli.StatusMiss, `(?s)^2 regressed; worst: .*\nto repeat only these: [^\n]* --threshold='example.com/tiny Work/k=1 allocs/op=0%' `},
 		{"--threshold=allocs=0%", cli.StatusBadInput, `expected a unit \(ns/op, allocs/op, B/op, tps\), a benchmark \(Work/k=0, `},
 		{"--threshold=Put=20%", cli.StatusBadInput, `"Put=20%": matches nothing`},
 		{"--fail-on=times", cli.StatusBadInput, `expected all, cpu or counters`},
-		{"--fail-on=counters", cli.StatusMiss, `(?s)\nwarning +ns/op .*\n2 regressed; warnings for 2 of the times and rates\n`},
-		{"--fail-on=counters|--accept=Work/k=1 allocs/op a checksum", cli.StatusMiss, `(?s)^1 regressed; [^\n]*; worst: Work/k=1 B/op \+20.0 %\n\nverdict[^\n]*\nregress +B/op .*\n1 regressed; `},
-		{"--fail-on=counters|--accept=Work/k=1 alloc/op a checksum", cli.StatusMiss, `(?s)\n2 regressed; .*no benchmark that was compared has this name, or this unit`},
-		{"--fail-on=counters|--accept=Work/k=1 a checksum", cli.StatusOK, `\nno counter regressed but 2 accepted; warnings for 2 `},
-		{"--accept=Work/k=0 sec/op a|--accept=. Work/k=1 b|--accept=Work/* tps: c", cli.StatusOK, `\nnothing regressed but 4 accepted\n`},
+		{"--fail-on=counters", cli.StatusMiss, `(?s)^2 regressed; warnings for 2 of the times and rates; worst: .*\nwarning +ns/op `},
+		{"--fail-on=counters|--accept=Work/k=1 allocs/op a checksum", cli.StatusMiss, `(?s)^1 regressed; [^\n]*; worst: Work/k=1 B/op \+20.0 %\nbase [^\n]*\n\nverdict[^\n]*\nregress +B/op `},
+		{"--fail-on=counters|--accept=Work/k=1 alloc/op a checksum", cli.StatusMiss, `(?s)^2 regressed; .*no benchmark that was compared has this name, or this unit`},
+		{"--fail-on=counters|--accept=Work/k=1 a checksum", cli.StatusOK, `^no counter regressed but 2 accepted; warnings for 2 `},
+		{"--accept=Work/k=0 sec/op a|--accept=. Work/k=1 b|--accept=Work/* tps: c", cli.StatusOK, `^nothing regressed but 4 accepted\n`},
 		{"--accept=Work/k=0", cli.StatusBadInput, `expected a benchmark and a reason`},
 	} {
 		out, errs, status := s.gate(t.Context(), append(strings.Split(c.flags, "|"), "--pairs", "6", "--confirm", "12")...)
@@ -182,7 +182,7 @@ func TestThresholdOfUnmeasuredBenchmark(t *testing.T) {
 	out, errs, status := s.gate(t.Context(), "--pairs", "6", "--threshold", "Work/k=1=10%")
 	require.Zero(t, status, errs)
 	require.Contains(t, errs, "it may apply to a benchmark that has not run\n")
-	require.Contains(t, out, "\nnothing regressed; 1 unit without a known direction\n")
+	require.Regexp(t, "^nothing regressed; 1 unit without a known direction\n", out)
 }
 
 func TestVerdictNeverContradictsTheRows(t *testing.T) {

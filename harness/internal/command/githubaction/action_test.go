@@ -192,9 +192,9 @@ func TestActionJudgesAPullRequest(t *testing.T) {
 	require.Equal(t, 1, status, log)
 	require.Regexp(t, `\n::error title=benchgate,file=work.go\S*::allocs/op of Fill \(example.com/tiny\): 2 to 3, \+50.0 %25`, log)
 	require.Regexp(t, `\n::warning title=benchgate,file=work.go\S*::ns/op of Fill \(example.com/tiny\): 1 us to 1.3 us, \+30.0 %25`, log)
-	require.Contains(t, summary, "## Performance gate: 1 regressed; warnings for 1 of the times and rates\n")
+	require.Contains(t, summary, "## Performance gate: 1 regressed; warnings for 1 of the times and rates; worst: Fill ")
 	require.Contains(t, summary, "\nTimes only warn here")
-	require.Regexp(t, `(?s)### benchstat.*allocs/op.*\n    Fill\S* .*\+50\.00%`, summary)
+	require.Regexp(t, `(?s)### benchstat.*allocs/op.*\nFill\S* .*\+50\.00%`, summary)
 	require.Equal(t, "1", outputs["status"])
 	for _, file := range []string{outputs["summary"], outputs["folder"] + "/gate.json", outputs["folder"] + "/head.txt"} {
 		require.FileExists(t, file)
@@ -218,7 +218,7 @@ func TestActionPassesOtherChanges(t *testing.T) {
 	require.NotContains(t, log, "::error")
 	require.NotContains(t, log, "::warning")
 	require.Contains(t, summary, "## Performance gate: nothing regressed")
-	require.Contains(t, summary, "benchgate@latest gate origin/main --budget=10m`", "the command is for any machine")
+	require.Contains(t, summary, "benchgate@latest gate origin/main --budget=10m\n```", "the command is for any machine")
 	require.Equal(t, "0", outputs["status"])
 }
 

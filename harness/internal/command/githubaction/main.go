@@ -13,7 +13,9 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/publish"
+	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 )
 
 func main() {
@@ -52,7 +54,7 @@ func reportGate(out io.Writer, getenv func(string) string, failOn, folder, prefi
 		record = &regression.Record{Status: ofSQL.Status}
 		v.judgeSQL(ofSQL)
 	case record == nil:
-		if err := os.WriteFile(summary, []byte(unmeasuredSummary(log)), 0o666); err != nil {
+		if err := wholefile.Write(summary, unmeasuredSummary(log).WriteMarkdown); err != nil {
 			return 0, err
 		}
 		record = &regression.Record{Status: cli.StatusBadInput}
@@ -100,17 +102,15 @@ var outFlag = regexp.MustCompile(` --out=\S+/benchgate\.\w+/results\b`)
 // maxTableBytes bounds benchstat's table, so that it fits into a comment of 65,536 characters beside the verdict.
 const maxTableBytes = 30_000
 
-// benchstatSection returns benchstat's output as Markdown. It is indented, because a benchmark's name could end a fenced block.
+// benchstatSection returns benchstat's output as Markdown.
 func benchstatSection(table string) string {
-	var s strings.Builder
-	s.WriteString("\n### benchstat\n\nThe same runs, compared without pairing them. This does not affect the verdict.\n\n")
-	for line := range strings.Lines(table) {
-		if s.Len()+len(line) > maxTableBytes {
-			return s.String() + "\nThe artifact of this run has the rest.\n"
-		}
-		s.WriteString("    " + line)
+	rest := ""
+	if len(table) > maxTableBytes {
+		table, rest = table[:strings.LastIndexByte(table[:maxTableBytes], '\n')+1], "The artifact of this run has the rest."
 	}
-	return s.String()
+	return "\n" + document.Markdown(document.Section{Title: "benchstat", Blocks: []document.Block{
+		document.Say("The same runs, compared without pairing them. This does not affect the verdict."), document.Listing{Text: table}, document.Say(rest),
+	}})
 }
 
 // readRecord reads the JSON of a gate. It returns nil if that has not run, or has ended before its verdict.

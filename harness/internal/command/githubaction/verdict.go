@@ -10,6 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -125,7 +126,10 @@ func (v *conclusion) warningNote() string {
 	if v.failOn == "cpu" {
 		times = "Percentiles and custom metrics"
 	}
-	return "\n" + times + " only warn here, since other jobs share the machine. `benchgate gate HEAD --equal` in a job shows which effects it can detect; `fail-on: all` makes them fail.\n"
+	return "\n" + document.Markdown(document.Text{
+		{Text: times + " only warn here, since other jobs share the machine. "}, {Text: "benchgate gate HEAD --equal", Style: document.Code},
+		{Text: " in a job shows which effects it can detect; "}, {Text: "fail-on: all", Style: document.Code}, {Text: " makes them fail."},
+	})
 }
 
 // setUnmeasured sets the verdict for a gate that ended early, from its log.
@@ -135,12 +139,8 @@ func (v *conclusion) setUnmeasured(log string) {
 }
 
 // unmeasuredSummary returns the summary of a gate that ended early.
-func unmeasuredSummary(log string) string {
-	fence := "```"
-	for strings.Contains(log, fence) {
-		fence += "`"
-	}
-	return fmt.Sprintf("## Performance gate: nothing was measured\n\n%s\n%s\n%[1]s\n", fence, textfmt.LastLines(log, 40))
+func unmeasuredSummary(log string) *document.Document {
+	return &document.Document{Title: "Performance gate", Headline: "nothing was measured", Blocks: []document.Block{document.Listing{Text: textfmt.LastLines(log, 40)}}}
 }
 
 // maxAnnotations is how many annotations of one kind GitHub shows for a step.

@@ -12,33 +12,37 @@ import (
 // below them.
 const maxTableRows = 15
 
-// SelectRows shortens a table of more than maxTableRows rows, unless all is set. It keeps the rows for which kept
-// returns true, and those that are not Equivalent until it has maxTableRows. others counts the rest by verdict. rows
+// AllRowsHint tells the reader of a terminal how to get the rows that SelectRows folds.
+const AllRowsHint = "--all shows every row"
+
+// SelectRows shortens a table of more than maxTableRows rows, unless all is set. It shows the rows for which kept
+// returns true, and those that are not Equivalent until it has maxTableRows. summary counts the folded rows by their label. rows
 // must be sorted, worst first.
-func SelectRows[R any](rows []R, all bool, verdictOf func(R) verdict.Change, kept func(R) bool) (shown []R, others string) {
+func SelectRows[R any](rows []R, all bool, labelOf func(R) string, kept func(R) bool) (shown, folded []R, summary string) {
 	if all || len(rows) <= maxTableRows {
-		return rows, ""
+		return rows, nil, ""
 	}
-	var order []verdict.Change
-	count := map[verdict.Change]int{}
+	var labels []string
+	count := map[string]int{}
 	for _, r := range rows {
-		v := verdictOf(r)
-		if kept(r) || v != verdict.Equivalent && len(shown) < maxTableRows {
+		label := labelOf(r)
+		if kept(r) || (label != string(verdict.Equivalent) && len(shown) < maxTableRows) {
 			shown = append(shown, r)
 			continue
 		}
-		if count[v]++; count[v] == 1 {
-			order = append(order, v)
+		if count[label] == 0 {
+			labels = append(labels, label)
 		}
+		count[label]++
+		folded = append(folded, r)
 	}
-	var parts []string
-	for _, v := range order {
-		parts = append(parts, fmt.Sprintf("%d %s", count[v], v))
+	if len(folded) == 0 {
+		return shown, nil, ""
 	}
-	if len(parts) == 0 {
-		return shown, ""
+	for i, label := range labels {
+		labels[i] = fmt.Sprintf("%d %s", count[label], label)
 	}
-	return shown, fmt.Sprintf("not shown: %s; --all shows every row", strings.Join(parts, ", "))
+	return shown, folded, "more rows: " + strings.Join(labels, ", ")
 }
 
 // VerdictPaint has the colours of the verdicts in a table.

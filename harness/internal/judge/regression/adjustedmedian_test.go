@@ -58,7 +58,7 @@ func TestLevelsFromNothing(t *testing.T) {
 	require.InDelta(t, 2, r.Head, 0.02)
 	require.Equal(t, "from 0", r.Range())
 	require.Equal(t, "-100.0 %", (&Row{Base: 1, Effect: -0.5}).Range(), "and not half of it")
-	require.Contains(t, (&Cause{Moved: Moves(&s)}).Sentences(), "msgs/op: 0 to 2.005")
+	require.Contains(t, (&Cause{Moved: Moves(&s)}).sentences(), "msgs/op: 0 to 2.005")
 }
 
 // An exact counter that varies has the effect of its medians.

@@ -58,5 +58,5 @@ func TestThresholdOfAnExactCounter(t *testing.T) {
 func TestCauseStatesEachChangeOnce(t *testing.T) {
 	p := Pair{Values{"ns/op": 10, "MB/s": 200, "allocs/op": 0}, Values{"ns/op": 20, "MB/s": 100, "allocs/op": 2}}
 	c := Cause{Moved: Moves(&Series{Screen: slices.Repeat([]Pair{p}, 12)})}
-	require.Equal(t, []string{"allocs/op: 0 to 2", "MB/s -50.0 %: 200 to 100"}, c.Sentences())
+	require.Equal(t, []string{"allocs/op: 0 to 2", "MB/s -50.0 %: 200 to 100"}, c.sentences())
 }

@@ -5,9 +5,6 @@ import (
 	"encoding/base64"
 	"encoding/xml"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,10 +12,8 @@ import (
 	"github.com/google/pprof/profile"
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
-	"github.com/phantomdb/phantomdb/harness/internal/command/gatepage"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
+	"github.com/phantomdb/phantomdb/harness/internal/command/report"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/internal/present/flamegraph"
 	"github.com/phantomdb/phantomdb/harness/internal/present/pagetest"
 )
@@ -72,9 +67,11 @@ type drawnGraph struct {
 	base, head map[string]drawnFrame
 }
 
+func formatCost(value float64, unit string) string { return report.NumberOf(value, unit).String() }
+
 func drawFlames(t *testing.T, base, head flamegraph.Profile, value, title string) drawnGraph {
 	t.Helper()
-	g, err := flamegraph.Compare(base, head, value, gatepage.FormatCost)
+	g, err := flamegraph.Compare(base, head, value, formatCost)
 	require.NoError(t, err)
 	var svg strings.Builder
 	require.NoError(t, g.WriteSVG(&svg, title))
@@ -171,7 +168,7 @@ func TestFlameGraphIsEmptyOnlyWithoutCostsOnBothSides(t *testing.T) {
 		base, head flamegraph.Profile
 		want       bool
 	}{{want: true}, {cancelled, cancelled, true}, {costly, cancelled, false}, {cancelled, costly, false}} {
-		g, err := flamegraph.Compare(c.base, c.head, "cpu", gatepage.FormatCost)
+		g, err := flamegraph.Compare(c.base, c.head, "cpu", formatCost)
 		require.NoError(t, err)
 		require.Equal(t, c.want, g.IsEmpty())
 		require.NotContains(t, drawFlames(t, c.base, c.head, "cpu", "").svg, "NaN")
@@ -179,9 +176,9 @@ func TestFlameGraphIsEmptyOnlyWithoutCostsOnBothSides(t *testing.T) {
 }
 
 func TestFlameGraphRefusesOtherSampleTypes(t *testing.T) {
-	_, err := flamegraph.Compare(flamegraph.Profile{}, flameSide("cpu", 1, 1, foldedStacks{}), "goroutine", gatepage.FormatCost)
+	_, err := flamegraph.Compare(flamegraph.Profile{}, flameSide("cpu", 1, 1, foldedStacks{}), "goroutine", formatCost)
 	require.ErrorContains(t, err, "a profile of the head has no sample type goroutine")
-	_, err = flamegraph.Compare(flamegraph.Profile{}, flamegraph.Profile{}, "delay", gatepage.FormatCost)
+	_, err = flamegraph.Compare(flamegraph.Profile{}, flamegraph.Profile{}, "delay", formatCost)
 	require.ErrorContains(t, err, `sample type "delay"`)
 }
 
@@ -226,50 +223,6 @@ func TestFlameGraphOfALargeProfileIsBoundedAndDeterministic(t *testing.T) {
 	require.True(t, g.svg == drawCPU(t, stacks, stacks).svg)
 }
 
-// gatePage returns the page of a failed gate, whose cause lists some graphs. Only cpu.svg is a whole graph.
-func gatePage(t *testing.T, graphs ...string) string {
-	svg := drawCPU(t, foldedStacks{"main;get": 1000}, foldedStacks{"main;get": 1000, "main;store.Put;hash": 20, "main;store.Put": 20}).svg
-	r := &regression.Record{
-		Status: 1, Sentence: "one <b> regressed", Base: "v1.0", Head: "v1.1", Remarks: []string{"both use go1.26"},
-		Rows: []*regression.Row{
-			{Package: "m", Benchmark: "Same", Unit: "ns/op", Verdict: verdict.Equivalent, Base: 1, Head: 1, Pairs: 6},
-			{Package: "m", Benchmark: "Broken", Verdict: verdict.Invalid, Note: "panic: <b>"},
-			{Package: "m", Benchmark: "Slow", Unit: "ns/op", Verdict: verdict.Regress, Base: 100, Head: 150, Effect: 0.5, Pairs: 6},
-		},
-		Causes: []regression.Cause{{Package: "m", Benchmark: "Slow", Note: "it waits", FlameGraphs: graphs}},
-	}
-	var page strings.Builder
-	require.NoError(t, gatepage.WritePage(&page, r, func(name string) ([]byte, error) {
-		text, ok := map[string]string{"cpu.svg": svg, "cut.svg": svg[:len(svg)/2], "other.svg": "<b>other</b></svg>"}[name]
-		if !ok {
-			return nil, fs.ErrNotExist
-		}
-		return []byte(text), nil
-	}))
-	return page.String()
-}
-
-func TestFlameGraphPageHasTheReportInOrder(t *testing.T) {
-	page := gatePage(t, "cpu.svg", "lost.svg", "cut.svg", "other.svg")
-	rest := page
-	for _, want := range []string{
-		`class="verdict missed"`, "One &lt;b&gt; regressed", "v1.0", "v1.1", "both use go1.26",
-		`<a href="#cause-1">Slow</a>`, "150 ns", "Broken", "panic: &lt;b&gt;", "<summary>1 equivalent</summary>", "Same",
-		`id="cause-1"`, "it waits", "<svg", "</svg>",
-		"lost.svg cannot be shown: file does not exist", "cut.svg cannot be shown", "other.svg cannot be shown",
-	} {
-		_, after, ok := strings.Cut(rest, want)
-		require.True(t, ok, "%q is missing or out of order", want)
-		rest = after
-	}
-	require.Equal(t, 1, strings.Count(page, "<svg"))
-	require.NotContains(t, page, "<b>")
-
-	path := filepath.Join(t.TempDir(), "report.html")
-	require.NoError(t, os.WriteFile(path, []byte(page), 0o600))
-	require.False(t, wholefile.Page.IsOtherAt(path))
-}
-
 func TestFlameGraphZoomsOnlyTheClickedGraphInChromium(t *testing.T) {
 	chromium := pagetest.Browser(t)
 	const script = `
@@ -280,9 +233,12 @@ func TestFlameGraphZoomsOnlyTheClickedGraphInChromium(t *testing.T) {
 		const seen = [labels(first), labels(second)];
 		click("all");
 		parent.postMessage([...seen, labels(second), document.documentElement.scrollWidth <= innerWidth].join(" "), "*");`
+	graph := document.FlameGraph{SVG: []byte(drawCPU(t, foldedStacks{"main;get": 1000}, foldedStacks{"main;get": 1000, "main;store.Put;hash": 20, "main;store.Put": 20}).svg)}
+	var text strings.Builder
+	require.NoError(t, (&document.Document{Blocks: []document.Block{graph, graph}}).WriteHTML(&text))
 	// The page's policy stays in force, so the test fails if it blocks the graphs' script.
 	hash := sha256.Sum256([]byte(script))
-	page := strings.Replace(gatePage(t, "cpu.svg", "cpu.svg"), "script-src ", "script-src 'sha256-"+base64.StdEncoding.EncodeToString(hash[:])+"' ", 1)
+	page := strings.Replace(text.String(), "script-src ", "script-src 'sha256-"+base64.StdEncoding.EncodeToString(hash[:])+"' ", 1)
 	for _, message := range pagetest.Open(t, chromium, page, script, false, 400, 1300) {
 		require.Equal(t, "all,main,get,Put, all,main,store.Put,hash all,main,get,Put, true", message)
 	}

@@ -18,13 +18,13 @@ import (
 	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
-	"github.com/phantomdb/phantomdb/harness/internal/command/gatepage"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/gorunner"
 	"github.com/phantomdb/phantomdb/harness/internal/explain/blame"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/present/flamegraph"
+	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
 // profileTime is the CPU time of a profiled run. ProfileRuns of them see a function with 2 % of the time in 19 of 20 cases.
@@ -96,7 +96,7 @@ var graphTitles = map[string]string{"cpu": "CPU time", "alloc_space": "allocatio
 
 // drawFlameGraph writes the differential flame graph of a sample type of case i beside the results, and adds it to the cause.
 func (m *Experiment) drawFlameGraph(i int, c *regression.Cause, value string, base, head flamegraph.Profile) error {
-	g, err := flamegraph.Compare(base, head, value, gatepage.FormatCost)
+	g, err := flamegraph.Compare(base, head, value, formatCost)
 	if err != nil || g.IsEmpty() || !m.JudgesChange {
 		return err
 	}
@@ -296,4 +296,16 @@ func readProfile(path string) (*profile.Profile, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return p, nil
+}
+
+// formatCost is the flamegraph.Formatter of the gate. measure.Human leaves the unit of bytes to its caller.
+func formatCost(value float64, unit string) string {
+	text := measure.Human(value, unit)
+	switch {
+	case unit != "B/op":
+		return text
+	case strings.Contains(text, " "): // it ends with an SI prefix
+		return text + "B"
+	}
+	return text + " B"
 }

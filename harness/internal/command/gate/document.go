@@ -1,0 +1,154 @@
+package gate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/regression"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
+	"github.com/phantomdb/phantomdb/harness/measure"
+)
+
+const helpURL = "https://github.com/phantomdb/phantomdb/blob/main/docs/benchmarking/ci.md#a-pull-request-fails"
+
+// gateDocument describes the verdicts, the causes and the reliability of a gate whose flame graphs are in dir.
+func gateDocument(r *regression.Record, s *gateSpec, dir string) *document.Document {
+	d := &document.Document{Title: "Performance gate", Headline: headline(r, s), Status: r.Status, Facts: []string{"base " + r.Base, "head " + r.Head}}
+	shown, folded, summary := benchio.SelectRows(regression.WorstFirst(r.Rows), s.all, (*regression.Row).Label, func(row *regression.Row) bool {
+		return !row.LeftOut && (failsGate(row, s.strict) || row.Accepted != "" || row.Warning)
+	})
+	// Rows that are left out fail the gate, so their notes are never folded.
+	noted, others := slices.Clone(shown), []*regression.Row{}
+	for _, row := range folded {
+		if row.LeftOut {
+			noted = append(noted, row)
+		} else {
+			others = append(others, row)
+		}
+	}
+	d.Add(rowTable(shown, r.Causes))
+	d.Add(document.Fold{Summary: document.Say(summary), Hint: benchio.AllRowsHint, Blocks: append([]document.Block{rowTable(folded, r.Causes)}, notes(s, others)...)})
+	d.Add(notes(s, noted)...)
+	for _, line := range r.Unmeasured() {
+		d.Add(document.Say(line))
+	}
+	for i := range r.Causes {
+		d.Add(causeSection(&r.Causes[i], causeID(i), dir))
+	}
+	d.Add(document.Say(r.Suspects()))
+	for _, line := range r.Calibration.Sentences() {
+		d.Add(document.Say(line))
+	}
+	if r.Narrow != "" {
+		d.Add(document.Text{{Text: "What to do when a gate fails: "}, {Text: helpURL, Link: helpURL}})
+		d.Add(document.Listing{Label: "to repeat only these", Language: "sh", Text: r.Narrow})
+	}
+
+	// The terminal omits these folds: its user has typed the command, and has seen the remarks on standard error.
+	method := "The sides ran interleaved"
+	if r.Plan.Confirm > 0 { // a budget gives each benchmark as many as it needs
+		method += fmt.Sprintf(": %d pairs each, %d more to confirm", r.Plan.Screen, r.Plan.Confirm)
+	}
+	d.Add(document.Fold{Summary: document.Say(textfmt.Plural(len(r.Remarks), "remark")), Blocks: []document.Block{document.Items(r.Remarks...)}})
+	d.Add(document.Fold{Summary: document.Say("method, machine and command"), Blocks: []document.Block{
+		document.Say(method + "."), document.Say(r.Machine), document.Listing{Label: "to repeat on your machine", Language: "sh", Text: r.Command},
+	}})
+	return d
+}
+
+// headline returns the sentence of a record, with the worst row that fails the gate.
+func headline(r *regression.Record, s *gateSpec) string {
+	for _, row := range regression.WorstFirst(r.Rows) {
+		if !failsGate(row, s.strict) || row.LeftOut {
+			continue
+		}
+		if row.Pairs == 0 {
+			return fmt.Sprintf("%s; worst: %s is %s", r.Sentence, rowName(row), row.Verdict)
+		}
+		return fmt.Sprintf("%s; worst: %s %s", r.Sentence, rowName(row), row.Change())
+	}
+	return r.Sentence
+}
+
+func rowName(row *regression.Row) string { return strings.TrimSpace(row.Benchmark + " " + row.Unit) }
+
+// rowTable has the verdict, the values and the effect of each row. A benchmark's name links to its cause.
+func rowTable(rows []*regression.Row, causes []regression.Cause) *document.Table {
+	t := &document.Table{Columns: slices.Concat(
+		document.Left("verdict", "unit"), document.Right("base", "head", "effect", "detectable effect", "pairs"), document.Left("benchmark"))}
+	for _, row := range rows {
+		name := document.Named(strings.TrimSpace(benchio.ShortPackage(row.Package) + " " + row.Benchmark))
+		if i := slices.IndexFunc(causes, func(c regression.Cause) bool { return c.Package == row.Package && c.Benchmark == row.Benchmark }); i >= 0 {
+			name[0].Link = "#" + causeID(i)
+		}
+		figures := make([]document.Cell, 5)
+		if row.Pairs > 0 {
+			figures = document.Cells(measure.Human(row.Base, row.Unit), measure.Human(row.Head, row.Unit), row.Range(), row.DetectableEffect(), fmt.Sprint(row.Pairs))
+		}
+		t.Add(slices.Concat([]document.Cell{{Text: rowVerdict(row)}, {Text: document.Say(row.Unit)}}, figures, []document.Cell{{Text: name}})...)
+	}
+	return t
+}
+
+func rowVerdict(row *regression.Row) document.Text {
+	switch {
+	case row.Accepted != "":
+		return document.Judged(document.Open, "accepted")
+	case row.Warning && !row.LeftOut:
+		return document.Judged(document.Open, "warning")
+	}
+	return document.Judged(row.Verdict.Tone(), row.Label())
+}
+
+// notes returns the notes of rows. Equal notes appear once.
+func notes(s *gateSpec, rows []*regression.Row) (blocks []document.Block) {
+	var texts []string
+	names := map[string][]string{}
+	add := func(row *regression.Row, note string) {
+		if names[note] == nil {
+			texts = append(texts, note)
+		}
+		names[note] = append(names[note], rowName(row))
+	}
+	for _, row := range rows {
+		if row.Accepted != "" {
+			add(row, fmt.Sprintf("%s, accepted: %s", row.Verdict, row.Accepted))
+		}
+		if row.Warning && !row.LeftOut && row.Unit != "" {
+			add(row, fmt.Sprintf("%s, which only warns with --fail-on %s", row.Verdict, s.failOn))
+		}
+		if row.Note != "" {
+			add(row, row.Note)
+		}
+	}
+	for _, note := range texts {
+		if strings.Contains(note, "\n") { // a stack, or the output of a benchmark
+			blocks = append(blocks, document.Listing{Label: benchio.ListSome(names[note]), Text: note})
+		} else {
+			blocks = append(blocks, document.Sayf("%s: %s", benchio.ListSome(names[note]), note))
+		}
+	}
+	return blocks
+}
+
+func causeID(i int) string { return fmt.Sprint("cause-", i+1) }
+
+// causeSection explains a regression, and has its flame graphs.
+func causeSection(c *regression.Cause, id, dir string) document.Section {
+	f := c.Finding()
+	section := document.Section{Title: "why " + f.Subject, ID: id}
+	if f.Summary != "" {
+		section.Blocks = append(section.Blocks, append(document.List{{{Text: f.Summary, Style: document.Strong}}}, document.Items(f.Evidence...)...))
+	}
+	if len(c.FlameGraphs) > 0 {
+		section.Blocks = append(section.Blocks, document.Toned(document.Soft, "report.html has its differential flame graph."))
+	}
+	for _, name := range c.FlameGraphs {
+		svg, _ := readFlameGraph(dir, name) // a lost graph does not cost the report: the page names it
+		section.Blocks = append(section.Blocks, document.FlameGraph{Name: name, SVG: svg})
+	}
+	return section
+}
