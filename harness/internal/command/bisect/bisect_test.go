@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
+	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/gorunner"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
@@ -125,20 +126,22 @@ func TestBisectOfRevisions(t *testing.T) {
 	out, errs, status := x.bisect(t.Context(), r.hashes["first"], "--bench=Work", "--unit=allocs/op", "--benchtime=20000x", "--out", dir)
 	require.Equal(t, cli.StatusMiss, status, errs)
 	for _, want := range []string{
-		"example.com/tiny Work allocs/op: 10 to 14, +40.0 %\n  worse: {notes}..{mended}, 2 commits that cannot be measured one by one\n" +
-			"    {broken} broken\n    {mended} mended\n    10 to 13, +30.0 % in 10 fresh pairs, 75 % of the change\n",
+		"example.com/tiny Work allocs/op:\n10 to 14, +40.0 %\nworse: {notes}..{mended}, 2 commits that cannot be measured one by one\n" +
+			"  {broken} broken\n  {mended} mended\n  10 to 13, +30.0 % in 10 fresh pairs, 75 % of the change\n",
 		"allocations of tiny.BenchmarkWork: ",
-		"  worse: {longer <input> @all} longer <input> @all\n    13 to 14, +7.7 % in 10 fresh pairs, 25 % of the change\n",
-		"    changed: testdata/input\n  unexplained: 0 % of the change\n  skipped 1 commit\n    {broken} does not build: ",
-		"undefined: missing\n\n1 commit and 1 range of commits made benchmarks worse\n",
+		"\nworse: {longer <input> @all} longer <input> @all\n  13 to 14, +7.7 % in 10 fresh pairs, 25 % of the change\n",
+		"  changed: testdata/input\n\nunexplained: 0 % of the change\nskipped 1 commit\n  {broken} does not build: ",
+		"undefined: missing\n",
 	} {
 		require.Contains(t, out, r.expand(want))
 	}
+	require.Regexp(t, "^1 commit and 1 range of commits made benchmarks worse; first: ", out)
 	require.Equal(t, 3, builds, "the ends and one more: the notes are no source")
 	summary, err := os.ReadFile(filepath.Join(dir, "summary.md"))
 	require.NoError(t, err)
-	require.Contains(t, string(summary), r.expand("\n- worse: {longer <input> @all} longer "))
+	require.Contains(t, string(summary), r.expand("\n❌ worse: {longer <input> @all} longer "))
 	require.NotContains(t, string(summary), "<input>")
+	require.False(t, wholefile.Markdown.IsOtherAt(filepath.Join(dir, "summary.md")))
 	require.Equal(t, "M work_test.go", r.git("status", "--porcelain", "--ignored"))
 	benchtest.NoTrees(t)
 }
@@ -241,12 +244,12 @@ func TestBisectFindsWhatRegressed(t *testing.T) {
 
 	out, errs, status = f.bench().bisect(t.Context(), r.hashes["first"])
 	require.Equal(t, cli.StatusMiss, status, errs)
+	require.Regexp(t, "^2 commits made benchmarks worse; first: ", out)
 	require.Less(t, f.runs, 250, "the ends do not get all pairs that the gate has time for")
 	for _, want := range []string{
-		"Work allocs/op: 200 to 201, +0.5 %\n  worse: {one allocation} one allocation\n",
+		"Work allocs/op:\n200 to 201, +0.5 %\nworse: {one allocation} one allocation\n",
 		"{renamed} lacks the benchmark\n",
-		"  worse: {slow} slow\n    1 us to 1.3 us, +30.0 % in 10 fresh pairs, 100 % of the change\n    merged by {merge topic}\n",
-		"\n2 commits made benchmarks worse\n",
+		"\nworse: {slow} slow\n  1 us to 1.3 us, +30.0 % in 10 fresh pairs, 100 % of the change\n  merged by {merge topic}\n",
 	} {
 		require.Contains(t, out, r.expand(want))
 	}
@@ -272,11 +275,11 @@ func TestBisectOfDivergedEnds(t *testing.T) {
 	out, errs, status := x.bisect(t.Context(), append(only, "release")...)
 	require.Equal(t, cli.StatusMiss, status, errs)
 	require.Contains(t, errs, "release is not an ancestor of HEAD")
-	require.Contains(t, out, r.expand("  worse: the lack of {tuned} tuned\n    180 to 200, "))
-	require.Contains(t, out, r.expand("  accepted: {wanted} wanted\n    reason: a checksum\n"))
+	require.Contains(t, out, r.expand("\nworse: the lack of {tuned} tuned\n  180 to 200, "))
+	require.Contains(t, out, r.expand("\naccepted: {wanted} wanted\n  reason: a checksum\n"))
 
 	out, _, _ = x.bisect(t.Context(), append(only, "release", "--culprits=1")...)
-	require.Contains(t, out, r.expand("  unexplained: 33 % of the change\n    {first}..{wanted}, 1 commit, 200 to 210, +5.0 %: not searched\n"))
+	require.Contains(t, out, r.expand("\nunexplained: 33 % of the change\n  {first}..{wanted}, 1 commit, 200 to 210, +5.0 %: not searched\n"))
 	require.Contains(t, out, "the limit of --culprits is reached")
 
 	out, _, status = x.bisect(t.Context(), append(only, "HEAD~1")...)
@@ -290,7 +293,7 @@ func TestBisectWithoutTimePassesNothing(t *testing.T) {
 	r.commit("slow", "slow.cost", "300 0")
 	out, errs, status := (&costs{}).bench().bisect(t.Context(), "HEAD~1", "--budget=1ns")
 	require.Equal(t, cli.StatusMissing, status, errs)
-	require.Equal(t, "the ends are not compared yet\n--budget 1ns is used up: the same command continues the search\n", out)
+	require.Equal(t, "the ends are not compared yet\n\n--budget 1ns is used up: the same command continues the search\n", out)
 	benchtest.NoTrees(t)
 }
 

@@ -96,7 +96,7 @@ func TestBisectResumesWithAnotherBudget(t *testing.T) {
 		out, errs, status := x.bisect(t.Context(), "HEAD~1", "--budget=2s")
 		require.Equal(t, cli.StatusMissing, status, out+errs)
 		require.Contains(t, errs, "in runs of 50ms and for 2s at most")
-		require.Contains(t, out, "not compared\n")
+		require.Contains(t, out, "not compared:\n")
 		out, errs, status = x.bisect(t.Context(), "HEAD~1", "--budget=1h")
 		require.Zero(t, status, out+errs)
 		require.Contains(t, errs, "in runs of 50ms and for 1h at most")

@@ -147,15 +147,16 @@ func (b *bisection) writeResults(interrupted bool) error {
 	if r.Status, r.Sentence = r.conclude(); interrupted {
 		r.Status = cli.StatusInterrupted
 	}
+	d := r.document()
 	if b.out != "" {
 		err := benchio.WriteFiles(c, []*benchio.Output{
 			{Flag: "--out", Quiet: true, File: filepath.Join(b.out, "bisect.json"), Write: r.writeJSON},
-			{Flag: "--out", Quiet: true, File: filepath.Join(b.out, "summary.md"), Write: r.writeMarkdown},
+			{Flag: "--out", Quiet: true, File: filepath.Join(b.out, "summary.md"), Write: d.WriteMarkdown},
 		})
 		if err != nil {
 			return err
 		}
 		fmt.Fprintf(c.Err, "wrote bisect.json and summary.md to %s\n", benchio.RelativePath(b.out))
 	}
-	return cli.Show(c, func() { r.writeText(c) }, b.spec.json.Of(r.writeJSON))
+	return cli.Show(c, func() { d.Print(c) }, b.spec.json.Of(r.writeJSON))
 }

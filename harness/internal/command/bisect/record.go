@@ -3,6 +3,7 @@ package bisect
 import (
 	"context"
 	"fmt"
+	"io"
 	"math"
 	"slices"
 	"strings"
@@ -40,6 +41,8 @@ type bisectRecord struct {
 	screened bool // the ends are built, and their pairs so far are judged
 	compared int  // the number of quantities in these pairs
 }
+
+func (r *bisectRecord) writeJSON(w io.Writer) error { return cli.WriteJSON(w, r) }
 
 // A bisectedQuantity is a unit of a benchmark that may have regressed, with what the search has found.
 type bisectedQuantity struct {

@@ -36,7 +36,7 @@ func TestBisectByTurns(t *testing.T) {
 	for bad, want := range map[string]string{"HEAD~1": "1 commit", "HEAD": "2 commits"} {
 		out, errs, status := benchtest.Run(t.Context(), Command(), benchtest.WithTurns(t, f.goCommand), program, []string{"HEAD~3", bad})
 		require.Equal(t, cli.StatusMiss, status, out+errs)
-		require.Contains(t, out, r.expand("turn-cpu-ns/op: 1 us to 1.03 us, +3.0 %\n  worse: {computes} computes\n"))
+		require.Contains(t, out, r.expand("turn-cpu-ns/op:\n1 us to 1.03 us, +3.0 %\nworse: {computes} computes\n"))
 		require.Contains(t, out, want+" made benchmarks worse")
 	}
 }
