@@ -13,7 +13,6 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/compare"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/threshold"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -45,8 +44,8 @@ higher rates (req/s, tps) are better, and lower times and costs (ms/block).
 A threshold may name a unit, a benchmark, a prefix (Put/*), or a benchmark, a space and
 a unit. The most specific one applies, and one that matches nothing is an error.
 
-The worst rows come first, and a long table omits equivalent rows: --all
-shows every row, as --json and --markdown do.
+The worst rows come first, and a long table folds equivalent rows: --all
+shows every row, as --json does.
 
 Two files were measured one after the other, which is weak evidence for times. The last
 line names the gate command that measures both versions in interleaved runs.
@@ -90,7 +89,8 @@ func runCompare(_ context.Context, c *cli.Console, self *cli.Command, args []str
 	if status != cli.StatusOK {
 		return status
 	}
-	err = cli.Show(c, func() { writeComparison(c, result, *all) }, asJSON.Of(result.WriteJSON), markdown.Of(result.WriteMarkdown))
+	d := comparisonDocument(result, *all)
+	err = cli.Show(c, func() { d.Print(c) }, asJSON.Of(result.WriteJSON), markdown.Of(d.WriteMarkdown))
 	return benchio.Finish(c, "compare", err, result.Status)
 }
 
@@ -116,76 +116,4 @@ func buildComparison(c *cli.Console, command string, tables []*results.Table, o 
 		return nil, cli.StatusBadInput
 	}
 	return result, cli.StatusOK
-}
-
-// writeComparison prints the rows, worst first, the summary and its limits.
-func writeComparison(c *cli.Console, r *compare.Comparison, all bool) {
-	for _, n := range r.Notices {
-		c.Remark("compare", "%s", n)
-	}
-	headline := r.Sentence
-	if len(r.Changes) > 0 && r.Status != cli.StatusOK {
-		if x := r.Changes[0]; x.Verdict == verdict.Regress || x.Doubt {
-			headline += fmt.Sprintf("; worst: %s %s %s", x.Title(), x.Unit, x.Change())
-		}
-	}
-	fmt.Fprintf(c.Out, "%s\n\n", headline)
-	writeComparisonTable(c, r, all)
-	fmt.Fprintln(c.Out)
-	printed := map[string]bool{}
-	for _, row := range r.Changes {
-		if row.Note != "" && !printed[row.Note] {
-			printed[row.Note] = true
-			fmt.Fprintf(c.Out, "%s %s: %s\n", row.Title(), row.Unit, row.Note)
-		}
-	}
-	for _, one := range []struct {
-		list []string
-		file string
-	}{{r.OnlyOld, r.Old}, {r.OnlyNew, r.New}} {
-		for _, name := range one.list {
-			fmt.Fprintf(c.Out, "only in %s: %s\n", one.file, name)
-		}
-	}
-	fmt.Fprintf(c.Out, "%s\n\n%s\n", r.Sentence, r.Caution)
-	if r.Gate != "" {
-		fmt.Fprintf(c.Out, "  %s\n", r.Gate)
-	}
-}
-
-// writeComparisonTable prints the rows and their geometric means. Unless all is set, a long table omits equivalent rows.
-func writeComparisonTable(c *cli.Console, r *compare.Comparison, all bool) {
-	rows, _, others := benchio.SelectRows(r.WorstFirst(), all,
-		(*compare.Row).Label,
-		func(r *compare.Row) bool { return r.Verdict == verdict.Regress || r.Doubt })
-	t := cli.Table{Head: []string{"verdict", "benchmark", "unit", "old", "", "new", "", "change", "", ""}, Right: []bool{false, false, false, true, true, true, true, true, false, false}}
-	several := slices.ContainsFunc(r.Rows, func(row *compare.Row) bool { return row.Package != r.Rows[0].Package })
-	packages := map[string]bool{}
-	for _, row := range rows {
-		packages[row.Package] = true
-		word, colour := row.Label(), benchio.VerdictPaint[row.Verdict]
-		if row.Verdict == verdict.Inconclusive && !row.Doubt && !row.Changed {
-			colour = cli.Dim
-		}
-		pkg := ""
-		if several {
-			pkg = benchio.ShortPackage(row.Package)
-		}
-		t.Add(cli.Text(word, colour), cli.Text(row.Title(), cli.Plain), cli.Text(row.Unit, cli.Plain),
-			cli.Text(cli.Human(row.Old.Median, row.Unit), cli.Plain), cli.Text("± "+row.Old.Spread, cli.Dim), cli.Text(cli.Human(row.New.Median, row.Unit), cli.Plain), cli.Text("± "+row.New.Spread, cli.Dim),
-			cli.Text(row.Change(), colour), cli.Text(row.Test(), cli.Dim), cli.Text(pkg, cli.Dim))
-	}
-	for _, g := range r.Geomeans {
-		if others != "" && !packages[g.Package] {
-			continue // nothing of the package is shown
-		}
-		t.Add(cli.Cell{}, cli.Text("geomean "+benchio.ShortPackage(g.Package), cli.Dim), cli.Text(g.Unit, cli.Plain), cli.Text(cli.Human(g.Old, g.Unit), cli.Plain), cli.Cell{}, cli.Text(cli.Human(g.New, g.Unit), cli.Plain), cli.Cell{},
-			cli.Text(fmt.Sprintf("%+.2f%%", 100*g.Effect), cli.Plain), cli.Cell{}, cli.Cell{})
-	}
-	if len(t.Rows) > 0 {
-		t.Write(c, c.Out)
-	}
-	if others != "" {
-		fmt.Fprintf(c.Out, "%s; %s\n", others, benchio.AllRowsHint)
-	}
 }

@@ -3,6 +3,8 @@ package check
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -32,7 +34,8 @@ func TestCompareStatus(t *testing.T) {
 		{[]string{f[0], f[1], "--threshold", "allocs/op=60%", "--fail-on=counters"}, cli.StatusOK, "", ""},
 		{[]string{f[0], f[1], "--threshold", "sec/op=1%,BenchmarkEncode-8 allocs/op=60%", "--fail-on=counters"}, cli.StatusOK, "", ""},
 		{[]string{f[0], f[1], "--threshold", "allocs=60%"}, cli.StatusBadInput, "", "expected a unit (ns/op, allocs/op), a benchmark (Encode)"},
-		{[]string{f[1], f[3]}, cli.StatusMissing, "only in " + f[3] + ": a.b/d X\n", "package a.b/d failed after 1 result, which count: panic: oops"},
+		{[]string{f[1], f[3]}, cli.StatusMissing, "only in " + f[3] + ": a.b/d X\n", ""},
+		{[]string{f[1], f[3]}, cli.StatusMissing, "package a.b/d failed after 1 result, which count: panic: oops", ""},
 		{[]string{f[0], f[2]}, cli.StatusBadInput, "", f[2] + ": no benchmark results"},
 		{[]string{f[0]}, cli.StatusBadInput, "", "phantom compare: 1 file: expected an old and a new one"},
 		{[]string{f[0], f[1], "--json", "--markdown"}, cli.StatusBadInput, "", "expected one of them"},
@@ -94,4 +97,48 @@ improve +Work/k=4-2 .* example.com/a
 	f = benchtest.Files(t, text("a", nil), text("a", worse))
 	out, _, _ = phantom(t, clitest.NoGo, "compare", f[0], f[1])
 	require.Equal(t, 18, strings.Count(out, "\nregress "))
+}
+
+func TestMarkdownOfCompareEscapesNamesAndReplacesItself(t *testing.T) {
+	const names = "pkg: a.b/c\nBenchmarkA|b-8 1000 100 ns/op 3 allocs/op\nBenchmark@me/<i>-8 1000 100 ns/op\nPASS\n"
+	f := benchtest.Files(t, names, strings.Replace(names, "3 allocs", "4 allocs", 1))
+	file := filepath.Join(t.TempDir(), "compare.md")
+	for range 2 {
+		_, errs, status := phantom(t, clitest.NoGo, "compare", f[0], f[1], "--markdown="+file)
+		require.Equal(t, cli.StatusMiss, status, errs)
+	}
+	text, err := os.ReadFile(file)
+	require.NoError(t, err)
+	out := string(text)
+	require.Regexp(t, "^## Comparison: 1 of 2 benchmarks regressed; worst: ", out)
+	require.Contains(t, out, "| ❌ regress | A\\|b-8 | allocs/op | 3 | ± ∞ | 4 | ± ∞ | +33.33% | p=1.000 n=1 |\n")
+	require.NotContains(t, strings.ReplaceAll(out, "`@me/`", ""), "@me", "no user is mentioned")
+	require.NotContains(t, out, "<i>")
+}
+
+func TestMarkdownOfCompareFitsIntoAComment(t *testing.T) {
+	text := func(allocs int) string {
+		var s strings.Builder
+		for k := range 2000 {
+			fmt.Fprintf(&s, "BenchmarkWork/k=%d-2 1000 %d allocs/op\n", k, allocs)
+		}
+		return "pkg: a.b/c\n" + s.String() + "PASS\n"
+	}
+	f := benchtest.Files(t, text(1), text(2))
+	out, _, _ := phantom(t, clitest.NoGo, "compare", f[0], f[1], "--markdown")
+	require.Less(t, len(out), 65_536)
+	require.Regexp(t, `Markdown has no room for \d+ more rows`, out)
+	out, _, _ = phantom(t, clitest.NoGo, "compare", f[0], f[1])
+	require.Equal(t, 2000, strings.Count(out, "\nregress "))
+}
+
+func TestPageOfCompareHasEachChangeWithItsUnitAndBar(t *testing.T) {
+	text := func(values string) string {
+		return "pkg: a.b/c\n" + strings.Repeat("BenchmarkCopy-8 1000 "+values+"\n", 6) + "PASS\n"
+	}
+	f := benchtest.Files(t, text("900 ns/op 4000 MB/s 0 allocs/op"), text("1200 ns/op 3000 MB/s 2 allocs/op"))
+	page, errs, status := phantom(t, clitest.NoGo, "report", f[0], f[1], "-o", "-")
+	require.Zero(t, status, errs)
+	require.Regexp(t, `<td>allocs/op</td>.*>0<.*>2<.*from 0.*left:50%;width:50%`, page)
+	require.Regexp(t, `<td>ns/op</td>.*900 ns.*1.2 us.*left:50%;width:50%.*\n.*<td>MB/s</td>.*4000.*3000.*left:0%;width:50%`, page)
 }

@@ -169,7 +169,8 @@ func (s *reportSpec) writeComparisonReport(c *cli.Console, tables []*results.Tab
 	if status != cli.StatusOK {
 		return status
 	}
-	return benchio.Finish(c, "report", s.write(c, r.WriteHTML, r.WriteMarkdown, r.WriteJSON), statusOfReport(tables))
+	d := comparisonDocument(r, false)
+	return benchio.Finish(c, "report", s.write(c, d.WriteHTML, d.WriteMarkdown, r.WriteJSON), statusOfReport(tables))
 }
 
 // build reads the artifacts and baselines and creates the model.

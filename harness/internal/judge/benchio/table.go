@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
 )
 
@@ -43,11 +42,6 @@ func SelectRows[R any](rows []R, all bool, labelOf func(R) string, kept func(R) 
 		labels[i] = fmt.Sprintf("%d %s", count[label], label)
 	}
 	return shown, folded, "more rows: " + strings.Join(labels, ", ")
-}
-
-// VerdictPaint has the colours of the verdicts in a table.
-var VerdictPaint = map[verdict.Change]cli.Paint{
-	verdict.Regress: cli.Red, verdict.Improve: cli.Green, verdict.Inconclusive: cli.Yellow, verdict.Unstable: cli.Yellow, verdict.Invalid: cli.Red, verdict.Gone: cli.Red,
 }
 
 // ListSome lists the first few names, and the number of the others.

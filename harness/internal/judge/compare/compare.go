@@ -88,15 +88,9 @@ const (
 	tooFewSamples = "too few samples"
 )
 
-// Label returns the verdict as tables show it.
-func (r *Row) Label() string {
-	switch {
-	case r.Changed:
-		return "changed"
-	case r.NotJudged != "" && !r.Doubt:
-		return "not judged"
-	}
-	return string(r.Verdict)
+// HasMoved reports whether the row has changed, or may have regressed.
+func (r *Row) HasMoved() bool {
+	return r.Verdict == verdict.Regress || r.Verdict == verdict.Improve || r.Doubt || r.Changed
 }
 
 // A Geomean is the geometric mean of a package's medians in a unit.
@@ -222,12 +216,12 @@ func (c *Comparison) collectChanges() {
 		return 3
 	}
 	for _, r := range c.Rows {
-		if r.isDrawn() && !r.restates {
+		if r.HasMoved() && !r.restates {
 			c.Changes = append(c.Changes, r)
 		}
 	}
 	slices.SortStableFunc(c.Changes, func(a, b *Row) int {
-		return cmp.Or(rank(a)-rank(b), -cmp.Compare(math.Abs(a.logRatio()), math.Abs(b.logRatio())))
+		return cmp.Or(rank(a)-rank(b), -cmp.Compare(math.Abs(a.LogRatio()), math.Abs(b.LogRatio())))
 	})
 }
 
@@ -241,7 +235,7 @@ func (c *Comparison) WorstFirst() []*Row {
 	}
 	for _, r := range c.Rows {
 		switch {
-		case r.isDrawn():
+		case r.HasMoved():
 		case r.Verdict == verdict.Equivalent:
 			same = append(same, r)
 		default:

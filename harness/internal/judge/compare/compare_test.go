@@ -200,16 +200,10 @@ func TestAgreesWithBenchstat(t *testing.T) {
 	require.Equal(t, 6*4+4, seen, string(out))
 }
 
-func TestForms(t *testing.T) {
+func TestJSON(t *testing.T) {
 	names := "BenchmarkA|b-8 1000 100 ns/op 3 allocs/op\nBenchmark@me/<i>-8 1000 100 ns/op\n"
 	c := build(t, header+names, header+strings.Replace(names, "3 allocs", "4 allocs", 1))
 	var text bytes.Buffer
-	require.NoError(t, c.WriteMarkdown(&text))
-	require.True(t, strings.HasPrefix(text.String(), "## 1 of 2 benchmarks regressed\n"), text.String())
-	require.Contains(t, text.String(), "| ❌ | A\\|b-8 | allocs/op | 3 ± ∞ | 4 ± ∞ | +33.33% | p=1.000 n=1 |\n")
-	require.NotContains(t, strings.ReplaceAll(text.String(), "`@me/`", ""), "@me", "no user is mentioned")
-	require.NotContains(t, text.String(), "<i>")
-	text.Reset()
 	require.NoError(t, c.WriteJSON(&text))
 	var doc struct {
 		Status int
@@ -272,32 +266,6 @@ func TestTimeAndThroughputAreOneChange(t *testing.T) {
 	c := build(t, file(100, 512), file(120, 512))
 	require.Len(t, c.Changes, 1)
 	require.Equal(t, []*compare.Row{c.Changes[0], c.Changes[0].Restated}, c.WorstFirst())
-	var text bytes.Buffer
-	require.NoError(t, c.WriteMarkdown(&text))
-	require.Contains(t, text.String(), "| ns/op<br>MB/s |")
-	require.NotContains(t, text.String(), "without a significant change")
 	require.Len(t, build(t, file(100, 512), file(120, 256)).Changes, 2, "the size has changed too")
 	require.Empty(t, build(t, file(100, 512), file(120, 512), "sec/op=30%").Changes)
-}
-
-func TestPageNamesEachUnitOnce(t *testing.T) {
-	for _, c := range []struct {
-		unit       string
-		old, fresh float64
-		want       string
-	}{
-		{"MB/s", 4000, 3352, "4000 → <b>3352 MB/s</b>"},
-		{"ns/op", 900, 1200, "900 ns → <b>1.20 µs/op</b>"},
-		{"ms/op", 2, 3, "2.00 → <b>3.00 ms/op</b>"},
-		{"cpu-ns/op", 200, 300, "200 → <b>300 ns/op cpu</b>"},
-		{"B/op", 64, 128, "64 → <b>128 B/op</b>"},
-		{"req/s", 20000, 900, "20.0 k → <b>900 req/s</b>"},
-		{"tps", 20000, 15000, "20.0 k → <b>15.0 k tps</b>"},
-		{"allocs/op", 0, 2, "0 → <b>2 allocs/op</b>"},
-	} {
-		var page bytes.Buffer
-		require.NoError(t, build(t, header+strings.Repeat(lines(c.unit, c.old), 6), header+strings.Repeat(lines(c.unit, c.fresh), 6)).WriteHTML(&page))
-		require.Contains(t, strings.ReplaceAll(page.String(), "\u202f", " "), c.want+"</span>")
-		require.NotContains(t, page.String(), "from 0, was")
-	}
 }

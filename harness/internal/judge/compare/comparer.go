@@ -95,7 +95,7 @@ func joinRestated(rows []*Row) {
 		return
 	}
 	time, rate := rows[i], rows[k]
-	if time.isDrawn() && time.Verdict == rate.Verdict && time.Doubt == rate.Doubt && math.Abs(time.logRatio()+rate.logRatio()) <= rounding {
+	if time.HasMoved() && time.Verdict == rate.Verdict && time.Doubt == rate.Doubt && math.Abs(time.LogRatio()+rate.LogRatio()) <= rounding {
 		time.Restated, rate.restates = rate, true
 	}
 }

@@ -69,7 +69,7 @@ func (r *Row) judge(before, after samples, exact bool, better int, alpha float64
 	r.P, r.Delta = test.P, test.FormatDelta(r.Old.Median, r.New.Median)
 	r.Effect = effect(r.Old.Median, r.New.Median)
 	significant := test.P <= alpha || isConclusive(r.Unit, before, after)
-	switch large := math.Abs(r.logRatio()) > math.Log1p(r.Threshold); {
+	switch large := math.Abs(r.LogRatio()) > math.Log1p(r.Threshold); {
 	case r.Old.Median == r.New.Median && (significant || exact):
 		r.Verdict = verdict.Equivalent
 	case significant && !large:
@@ -86,7 +86,7 @@ func (r *Row) judge(before, after samples, exact bool, better int, alpha float64
 	default:
 		r.Verdict = verdict.Inconclusive
 		worse := better != 0 && large && (r.New.Median > r.Old.Median) == (better < 0)
-		r.Doubt = worse && math.Abs(r.logRatio()) > math.Log1p(suspectChange)
+		r.Doubt = worse && math.Abs(r.LogRatio()) > math.Log1p(suspectChange)
 		if need := samplesNeeded(alpha); min(r.Old.Samples, r.New.Samples) < need {
 			// Allocations hardly vary, so one run shows that they are not much worse.
 			if r.Doubt = worse; !isAllocationUnit(r.Unit) {
@@ -120,8 +120,8 @@ func effect(before, after float64) *float64 {
 	return &e
 }
 
-// logRatio returns the logarithm of new/old, infinity if old is 0.
-func (r *Row) logRatio() float64 {
+// LogRatio returns the logarithm of new/old, infinity if old is 0.
+func (r *Row) LogRatio() float64 {
 	if r.Old.Median == r.New.Median {
 		return 0
 	}
