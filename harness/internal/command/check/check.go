@@ -5,10 +5,8 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"os"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
@@ -113,12 +111,12 @@ func runCheck(_ context.Context, c *cli.Console, self *cli.Command, args []strin
 		}
 		sentence += "; " + gap
 	}
-	err = cli.Show(c, func() {
-		fmt.Fprintf(c.Out, "%s\n\n", sentence)
-		writeFindings(c, findings)
-	}, asJSON.Of(func(w io.Writer) error { return writeFindingsJSON(w, findings, set.Problems, status, sentence) }))
+	d := checkDocument(findings, status, sentence)
+	err = cli.Show(c, func() { d.Print(c) }, asJSON.Of(func(w io.Writer) error { return writeFindingsJSON(w, findings, set.Problems, status, sentence) }))
 	if err == nil && *notes != "" {
-		err = writeReleaseNotes(*notes, findings)
+		if err = wholefile.Write(*notes, d.WriteMarkdown); err != nil {
+			err = fmt.Errorf("--notes: %w", err)
+		}
 	}
 	return benchio.Finish(c, "check", err, status)
 }
@@ -231,84 +229,6 @@ func selectEntries(where, match string, set *results.Set) (entries []*baseline.E
 	return entries, unjudged, nil
 }
 
-var verdictPaint = map[verdict.Limit]cli.Paint{
-	verdict.Pass: cli.Green, verdict.Miss: cli.Red, verdict.KnownMiss: cli.Yellow, verdict.Missing: cli.Yellow, verdict.WithinNoise: cli.Yellow,
-	verdict.BusyMachine: cli.Yellow, verdict.NotApplicable: cli.Dim,
-}
-
-// writeFindings prints the table of findings, the notes and the number of each verdict.
-func writeFindings(c *cli.Console, findings []baseline.Outcome) {
-	t := cli.Table{Head: []string{"verdict", "baseline", "measured", "expected", "margin", "n", "benchmark"}, Right: []bool{false, false, true, true, true, true, false}}
-	var order []verdict.Limit
-	count := map[verdict.Limit]int{}
-	for _, f := range findings {
-		if count[f.Verdict] == 0 {
-			order = append(order, f.Verdict)
-		}
-		count[f.Verdict]++
-		t.Add(cli.Text(string(f.Verdict), verdictPaint[f.Verdict]), cli.Text(f.Entry.Name, cli.Plain), cli.Text(formatMeasured(f), cli.Plain),
-			cli.Text(f.Entry.Expected(), cli.Plain), cli.Text(formatMargin(f), cli.Plain), cli.Text(formatSampleCount(f), cli.Plain), cli.Text(f.Row, cli.Dim))
-	}
-	t.Write(c, c.Out)
-	fmt.Fprintln(c.Out)
-	for _, f := range findings {
-		if f.Note != "" && f.Verdict != verdict.NotApplicable {
-			fmt.Fprintf(c.Out, "%s: %s\n", f.Entry.Name, f.Note)
-		}
-	}
-	if n := countSmallSamples(findings); n > 0 {
-		fmt.Fprintf(c.Out, "%s on fewer than %d samples: without an interval, so by the median alone\n", textfmt.Plural(n, "verdict"), results.MinSamples)
-	}
-	var parts []string
-	for _, v := range order {
-		parts = append(parts, c.Paint(verdictPaint[v], fmt.Sprintf("%d %s", count[v], v)))
-	}
-	fmt.Fprintln(c.Out, strings.Join(parts, ", "))
-}
-
-// formatMeasured formats the median with its interval.
-func formatMeasured(f baseline.Outcome) string {
-	s, unit := f.Summary, f.Entry.Unit
-	if f.Entry.Kind == baseline.Scaling {
-		unit = "" // a ratio
-	}
-	switch {
-	case s.N == 0:
-		return "-"
-	case !s.Bounded() || s.Low == s.High:
-		return cli.Human(s.Median, unit)
-	}
-	return fmt.Sprintf("%s [%s, %s]", cli.Human(s.Median, unit), cli.Human(s.Low, unit), cli.Human(s.High, unit))
-}
-
-// countSmallSamples counts the verdicts that are based on too few samples for an interval. Exact counters do not
-// need one.
-func countSmallSamples(findings []baseline.Outcome) (n int) {
-	for _, f := range findings {
-		exact := f.Entry.Kind == baseline.Band && f.Entry.Allow == 0
-		if f.Summary.N > 0 && f.Summary.N < results.MinSamples && !exact {
-			n++
-		}
-	}
-	return n
-}
-
-// formatSampleCount formats the number of samples of a finding, "-" if there are none.
-func formatSampleCount(f baseline.Outcome) string {
-	if f.Summary.N == 0 {
-		return "-"
-	}
-	return strconv.Itoa(f.Summary.N)
-}
-
-// formatMargin formats the finding's margin as a signed percentage, "-" without samples.
-func formatMargin(f baseline.Outcome) string {
-	if f.Summary.N == 0 {
-		return "-"
-	}
-	return fmt.Sprintf("%+.0f %%", 100*f.Margin)
-}
-
 func writeFindingsJSON(w io.Writer, findings []baseline.Outcome, problems []results.Problem, status int, sentence string) error {
 	doc := struct {
 		Status   int                  `json:"status"`
@@ -335,37 +255,4 @@ func demoteNoisyKnown(findings []baseline.Outcome) {
 			f.Note = strings.TrimPrefix(f.Note+"; missed, and the interval contains the known bound "+f.Entry.Known.Text, "; ")
 		}
 	}
-}
-
-// writeReleaseNotes writes the section of release notes about the baselines: how many are met, and a row for each other one.
-func writeReleaseNotes(file string, findings []baseline.Outcome) error {
-	var rows strings.Builder
-	met, applicable := 0, 0
-	for _, f := range findings {
-		if f.Verdict == verdict.NotApplicable {
-			continue
-		}
-		applicable++
-		if f.Verdict == verdict.Pass {
-			met++
-			continue
-		}
-		word := string(f.Verdict)
-		if f.Verdict == verdict.KnownMiss {
-			word = "miss, within its known bound " + f.Entry.Known.Text
-		}
-		if f.Note != "" {
-			word += " (" + f.Note + ")"
-		}
-		fmt.Fprintf(&rows, "| %s | %s | %s | %s | %s | %s |\n", textfmt.MarkdownCell(f.Entry.Name), textfmt.EscapeMarkdown(word),
-			textfmt.EscapeMarkdown(formatMeasured(f)), textfmt.EscapeMarkdown(f.Entry.Expected()), textfmt.MarkdownCell(f.Row), textfmt.EscapeMarkdown(f.Entry.Reason))
-	}
-	text := fmt.Sprintf("## Baselines\n\n%d of %s passed.\n", met, textfmt.Plural(applicable, "check"))
-	if rows.Len() > 0 {
-		text += "\n| baseline | verdict | measured | expected | benchmark | reason |\n|---|---|---|---|---|---|\n" + rows.String()
-	}
-	if err := os.WriteFile(file, []byte(text), 0o666); err != nil {
-		return fmt.Errorf("--notes: %w", err)
-	}
-	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli/clitest"
+	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
 	"github.com/phantomdb/phantomdb/harness/internal/drive/benchtest"
 )
 
@@ -51,22 +52,23 @@ func knownMissResults(tenNodes, millis []int) string {
 }
 
 func TestCheckAllowsOnlyKnownMisses(t *testing.T) {
-	const known = "| `linear` | miss, within its known bound &gt;= 0.75 | 0.8 | &gt;= 0.9 | `Scale/nodes=*` | more requests \\| are &lt;remote&gt; |\n"
+	const known = "| ⚠️ known miss<br>within its known bound &gt;= 0.75 | `linear` | 0.8 | &gt;= 0.9 | -11 % | 6 | `Scale/nodes=*` |\n"
 	for _, c := range []struct {
 		name             string
 		tenNodes, millis []int
 		allowed, plain   int // the statuses with and without --allow-known
 		notes            string
 	}{
-		{"all met", []int{950}, []int{1}, 0, 0, "2 of 2 checks passed.\n"},
+		{"all met", []int{950}, []int{1}, 0, 0, "## Baselines: all baselines that apply are met\n\n2 of 2 checks passed; 2 pass\n"},
 		{"within the bound", []int{800}, []int{1}, 0, 3, known},
-		{"beyond the bound", []int{700}, []int{1}, 1, 1, "| `linear` | miss | 0.7 |"},
-		{"noise around the bound", []int{740, 800, 800}, []int{1}, 3, 3, "| `linear` | within noise (missed, and the interval contains the known bound"},
-		{"noise around the limit", []int{910, 800, 800}, []int{1}, 3, 3, "| `linear` | within noise |"},
-		{"another miss", []int{800}, []int{6}, 1, 1, known + "| `fast` | miss | 6 ms |"},
-		{"another within noise", []int{800}, []int{4, 4, 6}, 3, 3, "| `fast` | within noise |"},
-		{"another missing", []int{800}, nil, 1, 1, "| `fast` | missing ("},
-		{"itself missing", nil, []int{1}, 1, 1, "| `linear` | missing ("},
+		{"the reason", []int{800}, []int{1}, 0, 3, "- `linear`: more requests \\| are &lt;remote&gt;\n"},
+		{"beyond the bound", []int{700}, []int{1}, 1, 1, "| ❌ miss | `linear` | 0.7 |"},
+		{"noise around the bound", []int{740, 800, 800}, []int{1}, 3, 3, "\nlinear: missed, and the interval contains the known bound"},
+		{"noise around the limit", []int{910, 800, 800}, []int{1}, 3, 3, "| ⚠️ within noise | `linear` |"},
+		{"another miss", []int{800}, []int{6}, 1, 1, known + "| ❌ miss | `fast` | 6 ms |"},
+		{"another within noise", []int{800}, []int{4, 4, 6}, 3, 3, "| ⚠️ within noise | `fast` |"},
+		{"another missing", []int{800}, nil, 1, 1, "| ⚠️ missing | `fast` |"},
+		{"itself missing", nil, []int{1}, 1, 1, "| ⚠️ missing | `linear` |"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := benchtest.Files(t, knownMissResults(c.tenNodes, c.millis), withKnownMiss)
@@ -76,6 +78,8 @@ func TestCheckAllowsOnlyKnownMisses(t *testing.T) {
 			text, err := os.ReadFile(notes)
 			require.NoError(t, err)
 			require.Contains(t, string(text), c.notes)
+			require.NotContains(t, string(text), "✅", "the notes have only what is not met")
+			require.False(t, wholefile.Markdown.IsOtherAt(notes))
 			_, _, status = phantom(t, clitest.NoGo, "check", f[0], "--baselines", f[1], "--all")
 			require.Equal(t, c.plain, status)
 		})

@@ -66,9 +66,12 @@ func TestCheckPrintsEveryVerdict(t *testing.T) {
 	require.Equal(t, `verdict       baseline           measured  expected  margin  n  benchmark
 within noise  fast      4 ms [4 ms, 6 ms]     < 5ms   +20 %  6  Put/disk=sync
 miss          rate         985 [900, 999]    > 1000    -2 %  6  Put/disk=sync
-pass          messages               8.25  8 +- 0.5   +50 %  6  Put/disk=sync
 missing       absent                    -     < 5ms       -  -  Get
 `, strings.Split(out, "\n\n")[1]+"\n")
+	require.Contains(t, out, `met or not applicable:
+verdict  baseline  measured  expected  margin  n  benchmark
+pass     messages      8.25  8 +- 0.5   +50 %  6  Put/disk=sync
+`)
 	require.Regexp(t, "^missed: rate\n", out)
 	require.Contains(t, out, "absent: no such benchmark in the results\n")
 	require.NotContains(t, out, "verdicts on fewer than")
