@@ -24,7 +24,7 @@ type Kind struct {
 const headBytes = 4 << 10
 
 // markdownHead matches how a summary begins: with the title of its document, or as those of release 0.6.0 do.
-var markdownHead = regexp.MustCompile(`^## ((Baselines|Benchmark report|Benchmark trend|Comparison|Scaling|Validation): |[✓✕?–] |Baselines\n\n\d+ of |Performance gate: |Bisection: |.*\n\n\x60.*\x60 to \x60.*\x60, )`)
+var markdownHead = regexp.MustCompile(`^## ((Baselines|Benchmark report|Benchmark trend|Comparison|Scaling|Validation): |[✓✕?–] |Baselines\n\n\d+ of |Performance gate: |Bisection: |.*\n\n\x60.*\x60 to \x60.*\x60, )|^### .*\n\n\| .*\n\|--:\|`)
 
 // runData begins the measurements in a page of load, which --baseline reads. Only these tell it from other pages.
 const runData = `<script type="application/json" id="data">{"from":`
@@ -39,7 +39,6 @@ var (
 	LoadJSON      = Kind{"result of load in JSON", regexp.MustCompile(`^\{\s*"schema": ?\d+,\s*"exit_status":`)}
 	ResultJSON    = Kind{"result in JSON", regexp.MustCompile(`^(\{\s*"((schema|status)": ?\d|(verdict|workload)":)|\[\s*(\{\s*"package":|\]))`)}
 	ForecastCSV   = Kind{"forecast", regexp.MustCompile(`^time,value,lower,upper\r?\n`)}
-	Curves        = Kind{"table of scale", regexp.MustCompile(`^### .*\n\n\| .*\n\|--:\|`)}
 	JUnit         = Kind{"JUnit report", regexp.MustCompile(`^<\?xml[^>]*>\s*<testsuites`)}
 	Prometheus    = Kind{"list of Prometheus metrics", regexp.MustCompile(`^# (HELP|TYPE) `)}
 	FlameGraph    = Kind{"flame graph", regexp.MustCompile(`<svg [^>]*class="flamegraph"`)}

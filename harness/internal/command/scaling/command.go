@@ -114,7 +114,7 @@ func parseScale(c *cli.Console, self *cli.Command, args []string) (*scaleSpec, e
 	fs.StringVar(&s.run.Artifacts, "artifacts", "", "`directory` of the run's artifacts, for the utilization of disks and mutexes")
 	match := fs.String("match", "", "show only curves whose package and name match this `regexp`")
 	fs.IntVar(&s.predict, "predict", 0, "predict the throughput at this `size`, if the points support it")
-	s.markdown.Define(fs, "markdown", "Markdown", wholefile.Curves)
+	s.markdown.Define(fs, "markdown", "Markdown", wholefile.Markdown)
 	s.json.DefineJSON(fs)
 	rest, err := self.Parse(c, fs, args)
 	if err != nil {
@@ -330,9 +330,10 @@ func (s *scaleSpec) printCurves(c *cli.Console) (status int, err error) {
 		c.Remark("scale", "no benchmark at two sizes: expected lines that differ in nodes=, groups=, clients= or the number of CPUs")
 		status = cli.StatusMissing
 	}
-	err = cli.Show(c, func() { writeCurves(c, curves, models, s.predict) },
+	d := scaleDocument(curves, models, s.predict, status)
+	err = cli.Show(c, func() { d.Print(c) },
 		s.json.Of(func(w io.Writer) error { return writeCurvesJSON(w, curves, models, s.predict, status) }),
-		s.markdown.Of(func(w io.Writer) error { writeCurvesMarkdown(w, curves, models, s.predict); return nil }))
+		s.markdown.Of(d.WriteMarkdown))
 	if len(s.sizes) > 0 {
 		fmt.Fprintf(c.Err, "the output is in %s\n", s.files[0])
 	}

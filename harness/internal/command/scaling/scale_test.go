@@ -26,7 +26,9 @@ func TestScaleOfRecordedOutput(t *testing.T) {
 	out, errs, status := phantom(t, clitest.NoGo, "scale", "testdata/scale.txt", "--predict", "1000")
 	require.Zero(t, status, errs)
 	require.Equal(t, strings.TrimLeft(`
-consensus Propose/nodes=*/disk=shared/net=sim/groups=3*nodes/clients=20/size=128 (real time, all nodes on 2 CPUs)
+the efficiency at nodes=50 is 114.6 %
+
+consensus Propose/nodes=*/disk=shared/net=sim/groups=3*nodes/clients=20/size=128 (real time, all nodes on 2 CPUs):
 nodes  ops/s  ops/CPU-s  factor  efficiency  loss each  load cv   Jain  busiest  n
     3   1136       7499       1     100.0 %          -   0.0686  0.995        -  1
     5   1310       7409    1.65      98.8 %      0.6 %   0.0458  0.998        -  1
@@ -34,14 +36,22 @@ nodes  ops/s  ops/CPU-s  factor  efficiency  loss each  load cv   Jain  busiest 
    20   3515       8190    7.28     109.2 %     -1.5 %   0.0368  0.999        -  1
    35   3566       9734    15.1     129.8 %     -1.2 %    0.867  0.571        -  1
    50   3085       8593    19.1     114.6 %      0.8 %     1.23  0.400        -  1
-compared: operations per CPU-second, times nodes
-no bottleneck at nodes=50: nothing was busy for 70 %; busy: processors 18 % (cpu-ns/op, ops/s)
-scalability law: 9030 ops/s [5367, 12.08 k] at size 1; contention 0 [0, 0.0201], crosstalk 1.19e-05 [0, 0.000513]; peak at 289 [44.1, infinity]; fit error 14.4 %
-no prediction for size 1000: measured from 3 to 50, expected 1 to 100
+
+  compared: operations per CPU-second, times nodes
+  no bottleneck at nodes=50: nothing was busy for 70 %; busy: processors 18 % (cpu-ns/op, ops/s)
+  scalability law: 9030 ops/s [5367, 12.08 k] at size 1; contention 0 [0, 0.0201], crosstalk 1.19e-05 [0, 0.000513]; peak at 289 [44.1, infinity]; fit error 14.4 %
+  no prediction for size 1000: measured from 3 to 50, expected 1 to 100
 `, "\n"), out)
 
 	out, _, status = phantom(t, clitest.NoGo, "scale", "testdata/scale.txt", "--markdown")
 	require.Zero(t, status)
+	require.Regexp(t, "^## Scaling: the efficiency at nodes=50 is 114.6 %\n", out)
+	file := filepath.Join(t.TempDir(), "scale.md")
+	require.NoError(t, os.WriteFile(file, []byte("### a curve of release 0.6.0\n\n| nodes |\n|--:|\n"), 0o600))
+	for range 2 {
+		_, errs, status := phantom(t, clitest.NoGo, "scale", "testdata/scale.txt", "--markdown="+file)
+		require.Zero(t, status, errs)
+	}
 	require.Contains(t, out, "### consensus Propose/nodes=\\*/disk=shared")
 	require.Contains(t, out, "\n| 10 | 2682 | 7067 | 3.14 | 94.2 % | 0.9 % | 0.0184 | 1.000 | - | 1 |\n")
 
@@ -92,7 +102,7 @@ func TestScaleMeasuresInRounds(t *testing.T) {
 	require.Equal(t, []string{"PHANTOM_CLIENTS=1", "PHANTOM_CLIENTS=2", "PHANTOM_CLIENTS=4", "PHANTOM_CLIENTS=4", "PHANTOM_CLIENTS=2", "PHANTOM_CLIENTS=1"}, order)
 	require.Equal(t, []string{"-p=1", "-run=^$", "-bench=P", "-count=1", "./a"}, f.args[0][3:])
 	require.Contains(t, f.args[0], "-artifacts", "which tell what was busy")
-	require.Contains(t, out, "example.com/a P/clients=* (real time, 2 CPUs)\n")
+	require.Contains(t, out, "example.com/a P/clients=* (real time, 2 CPUs):\n")
 	require.Contains(t, out, "\n      4    800          -       4     100.0 %      0.0 %")
 	require.Contains(t, out, "cannot fit the scalability law: 3 sizes: expected 6 or more")
 	require.Contains(t, errs, "the output is in "+name)
@@ -140,7 +150,7 @@ func TestScaleInVirtualTime(t *testing.T) {
 	require.Len(t, calls, 1)
 	require.Equal(t, "PHANTOM_MODE=standard", calls[0][0])
 	require.Subset(t, calls[0], []string{"-bench=^Benchmark(Scaling|Model)$", "-count=1", benchio.Module + "/harness/scale"})
-	require.Contains(t, out, "example.com/a S/time=virtual/nodes=* (a model: virtual time, a machine for each node)\n")
+	require.Contains(t, out, "example.com/a S/time=virtual/nodes=* (a model: virtual time, a machine for each node):\n")
 	require.Contains(t, out, benchio.ModelHint)
 	require.Contains(t, out, "bottleneck at nodes=6: processors")
 	require.Contains(t, out, "example.com/a M/time=*/nodes=3: 2000 ops/CPU-s in virtual time, 2500 in real time: the model is off by -20 %\n")
