@@ -281,11 +281,12 @@ func (s *runSpec) printNextSteps(c *cli.Console, set *results.Set, rows int, fil
 
 // writeTable prints the table or its JSON form.
 func (s *runSpec) writeTable(c *cli.Console, set *results.Set, file string, status int) error {
-	return cli.Show(c, func() { writeSummary(c, set) }, cli.JSON(&s.json, struct {
+	rows := summaryRows(set)
+	return cli.Show(c, func() { runDocument(rows, status).Print(c) }, cli.JSON(&s.json, struct {
 		Status int          `json:"status"`
 		File   string       `json:"file"`
 		Rows   []summaryRow `json:"rows"`
-	}{status, file, summaryRows(set)}))
+	}{status, file, rows}))
 }
 
 // printCases prints the cases and the expected time, or with --json only the cases. It returns the exit status.

@@ -112,7 +112,9 @@ func TestRunKeepsTheTextAndPrintsATable(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 8, bytes.Count(text, []byte("ns/op")))
 	require.NoFileExists(t, name+gorunner.PartialSuffix)
-	require.Equal(t, `benchmark      ops/s    mean  errors
+	require.Equal(t, `4 benchmarks measured
+
+benchmark      ops/s    mean  errors
 example.com/a
   A/k=1            5  1.5 ns    50 %
   A/k=2            5  3.5 ns    50 %
@@ -320,8 +322,10 @@ func TestRunDrivesGoTest(t *testing.T) {
 func TestSummaryOfPlainBenchmarks(t *testing.T) {
 	f := benchtest.Files(t, "pkg: a.b/c\nBenchmarkRead-2 100 1500 ns/op 12.5 MB/s 0.9 hit-ratio 64 B/op 2 allocs/op\nBenchmarkPut-2 100 20 ns/op\nPASS\n")
 	var out clitest.Buffer
-	writeSummary(&cli.Console{Out: &out}, results.ReadFiles(f...))
-	require.Equal(t, `benchmark    mean  MB/s  B/op  allocs/op  hit-ratio
+	runDocument(summaryRows(results.ReadFiles(f...)), cli.StatusOK).Print(&cli.Console{Out: &out})
+	require.Equal(t, `2 benchmarks measured
+
+benchmark    mean  MB/s  B/op  allocs/op  hit-ratio
 a.b/c
   Read     1.5 us  12.5    64          2        0.9
   Put       20 ns     -     -          -          -

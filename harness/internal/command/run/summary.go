@@ -8,6 +8,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/base/statistics"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
@@ -87,47 +88,54 @@ func (c column) valueIn(row summaryRow) (text string, ok bool) {
 	return "-", false
 }
 
-// writeSummary prints a table with the medians of each benchmark, grouped by package.
-func writeSummary(c *cli.Console, set *results.Set) {
-	rows := summaryRows(set)
+// runDocument says how a run has ended, and has the medians of each benchmark, grouped by package.
+func runDocument(rows []summaryRow, status int) *document.Document {
+	d := &document.Document{Headline: textfmt.Plural(len(rows), "benchmark") + " measured", Status: status}
+	switch status {
+	case cli.StatusOK:
+		d.Tone = document.Soft // nothing is judged yet
+	case cli.StatusInterrupted:
+		d.Headline = "interrupted; " + d.Headline
+	default:
+		d.Headline = "the run has failed; " + d.Headline
+	}
 	list := columnsOf(rows)
-	t := cli.Table{Head: []string{"benchmark"}, Right: []bool{false}}
+	t := &document.Table{Columns: document.Left("benchmark")}
 	for _, x := range list {
-		t.Head, t.Right = append(t.Head, x.head), append(t.Right, true)
+		t.Columns = append(t.Columns, document.Right(x.head)...)
 	}
 	failing := slices.ContainsFunc(rows, func(r summaryRow) bool { _, ok := r.Values["errors/op"]; return ok })
 	if failing {
-		t.Head, t.Right = append(t.Head, "errors"), append(t.Right, true)
+		t.Columns = append(t.Columns, document.Right("errors")...)
 	}
 	pkg := ""
 	for _, row := range rows {
 		if row.Package != pkg {
 			pkg = row.Package
-			t.Add(append([]cli.Cell{cli.Text(benchio.ShortPackage(pkg), cli.Dim)}, make([]cli.Cell, len(t.Head)-1)...)...)
+			t.Add(document.Cell{Text: document.Toned(document.Soft, benchio.ShortPackage(pkg))})
 		}
-		cells := []cli.Cell{cli.Text("  "+row.Benchmark, cli.Plain)}
+		cells := document.Cells("  " + row.Benchmark)
 		for _, x := range list {
 			text, _ := x.valueIn(row)
-			cells = append(cells, cli.Text(text, cli.Plain))
+			cells = append(cells, document.Cells(text)...)
 		}
 		if failing {
-			cells = append(cells, errorCell(row))
+			cells = append(cells, document.Cell{Text: errorShare(row)})
 		}
 		t.Add(cells...)
 	}
-	if len(t.Rows) > 0 {
-		t.Write(c, c.Out)
-	}
+	d.Add(t)
+	return d
 }
 
-// errorCell formats the share of failed operations.
-func errorCell(row summaryRow) cli.Cell {
+// errorShare formats the share of failed operations.
+func errorShare(row summaryRow) document.Text {
 	v, ok := row.Values["errors/op"]
 	switch {
 	case !ok:
-		return cli.Text("-", cli.Plain)
+		return document.Say("-")
 	case v > 0:
-		return cli.Text(textfmt.Digits(100*v, 2)+" %", cli.Red)
+		return document.Toned(document.Bad, textfmt.Digits(100*v, 2)+" %")
 	}
-	return cli.Text("0", cli.Plain)
+	return document.Say("0")
 }
