@@ -40,7 +40,7 @@ func TestTrendOfTooFewRuns(t *testing.T) {
 	out, errs, status := phantom(t, clitest.NoGo, "trend", "show", "--store", trendOf(t, 3, 9))
 	require.Equal(t, cli.StatusMissing, status)
 	require.Empty(t, errs)
-	require.Equal(t, fmt.Sprintf("Too few runs for a verdict. A change takes %[1]d runs of a series.\n\n3 runs from 2026-11-01 to 2026-11-03, 2 series, too short for a change, which takes %[1]d runs to show\n", history.LeastPoints), out)
+	require.Equal(t, fmt.Sprintf("Too few runs for a verdict. A change takes %[1]d runs of a series.\n3 runs from 2026-11-01 to 2026-11-03, 2 series, too short for a change, which takes %[1]d runs to show\n", history.LeastPoints), out)
 }
 
 // The life cycle of a regression: the exit status signals a new one to the job.

@@ -5,13 +5,9 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"math"
 	"regexp"
-	"strings"
-	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
-	"github.com/phantomdb/phantomdb/harness/internal/base/errorkinds"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/history"
@@ -95,7 +91,7 @@ func trendShow(_ context.Context, c *cli.Console, self *cli.Command, args []stri
 	for _, p := range problems {
 		doc.Problems = append(doc.Problems, p.String())
 	}
-	return benchio.Finish(c, self.Name, cli.Show(c, func() { writeTrend(c, v, t, *all) }, cli.JSON(&asJSON, doc)), status)
+	return benchio.Finish(c, self.Name, cli.Show(c, func() { trendDocument(v, t, *all).Print(c) }, cli.JSON(&asJSON, doc)), status)
 }
 
 // A findingJSON refers to its changes by their IDs.
@@ -169,132 +165,4 @@ func trendStatus(v trendverdict.Summary) int {
 		return cli.StatusOK
 	}
 	return cli.StatusMissing
-}
-
-var statePaint = map[history.State]cli.Paint{
-	history.StateDrift: cli.Green, trendverdict.StateSuspect: cli.Yellow, history.StateMachine: cli.Yellow, history.StateChanged: cli.Yellow, history.StateImproved: cli.Green,
-	history.StateRecovered: cli.Dim, history.StateGone: cli.Dim, history.StateAccepted: cli.Dim, history.StateFixed: cli.Dim,
-}
-
-// writeTrend prints the verdict, the findings, with all also their changes and every series, and a description of the history.
-func writeTrend(c *cli.Console, v trendverdict.Summary, t *history.Trend, all bool) {
-	fmt.Fprintf(c.Out, "%s\n\n", errorkinds.Printable(strings.TrimSpace(v.Sentence+" "+v.Cause)))
-	findings := trendverdict.Groups(t)
-	if len(findings) > 0 {
-		findingTable(findings, all).Write(c, c.Out)
-		fmt.Fprintln(c.Out)
-	}
-	for _, f := range findings {
-		if lines := detailLines(f); len(lines) > 0 {
-			for _, line := range lines {
-				fmt.Fprintln(c.Out, errorkinds.Printable(line))
-			}
-			fmt.Fprintln(c.Out)
-		}
-	}
-	if all {
-		x := cli.Table{Head: []string{"last", "noise", "runs", "trend", "unit", "benchmark"}, Right: []bool{true, true, true, false, false, false}}
-		for _, s := range t.Series {
-			x.Add(cli.Text(cli.Human(s.Points[len(s.Points)-1].Value, s.Unit), cli.Plain), cli.Text(fmt.Sprintf("%.1f %%", 100*s.Noise), cli.Plain), cli.Text(fmt.Sprint(len(s.Points)), cli.Plain),
-				cli.Text(sparkline(s.Points), cli.Plain), cli.Text(s.Unit+normalizedSuffix(s.By), cli.Plain), cli.Text(strings.TrimSpace(benchio.ShortPackage(s.Package)+" "+s.Label), cli.Dim))
-		}
-		x.Write(c, c.Out)
-		fmt.Fprintln(c.Out)
-	}
-	when := t.First.Format("2006-01-02")
-	if last := t.Last.Format("2006-01-02"); last != when {
-		when = "from " + when + " to " + last
-	}
-	judged := fmt.Sprintf("%d of them with the %d runs that a change takes to show", t.Judged, history.LeastPoints)
-	if t.Judged == 0 {
-		judged = fmt.Sprintf("too short for a change, which takes %d runs to show", history.LeastPoints)
-	}
-	fmt.Fprintf(c.Out, "%s %s, %d series, %s\n", textfmt.Plural(t.Runs, "run"), when, len(t.Series), judged)
-}
-
-// findingTable has a row for each finding. With all, each change of a finding follows it.
-func findingTable(findings []trendverdict.Group, all bool) *cli.Table {
-	x := &cli.Table{Head: []string{"state", "change", "before", "after", "metric", "commits", "date", "id", "benchmark"}, Right: []bool{false, true, true, true, false, false, false, false, false}}
-	add := func(c *history.Change, indent, id, others string) {
-		paint := statePaint[c.State]
-		if c.New() {
-			paint = cli.Red
-		}
-		x.Add(cli.Text(indent+string(c.State), paint), cli.Cell{Text: trendverdict.Effect(c)}, cli.Cell{Text: cli.Human(c.Before, c.Unit)}, cli.Cell{Text: cli.Human(c.After, c.Unit)},
-			cli.Cell{Text: trendverdict.Metric(c.Unit) + normalizedSuffix(c.By)}, cli.Cell{Text: c.Good + ".." + c.Bad}, cli.Cell{Text: c.Time.Format(time.DateOnly)},
-			cli.Cell{Text: id}, cli.Text(benchmarkName(c)+others, cli.Dim))
-	}
-	for _, f := range findings {
-		others := ""
-		if n := len(f.ByBenchmark()) - 1; n > 0 {
-			others = fmt.Sprintf(" and %d more", n)
-		}
-		add(f.Lead(), "", f.ID, others)
-		for i := 0; all && len(f.Changes) > 1 && i < len(f.Changes); i++ {
-			add(&f.Changes[i], "  ", f.Changes[i].ID, "")
-		}
-	}
-	return x
-}
-
-// maxListed bounds the benchmarks below the table for one finding.
-const maxListed = 5
-
-// detailLines returns the annotation of a finding, or else what an open one affects and the command that finds its cause.
-func detailLines(f trendverdict.Group) (lines []string) {
-	lead := f.Lead()
-	if lead.Reason != "" {
-		return []string{fmt.Sprintf("%s %s: %s", f.ID, lead.State, lead.Reason)}
-	}
-	if !f.IsOpen() {
-		return nil
-	}
-	groups := f.ByBenchmark()
-	for _, changes := range groups[:min(len(groups), maxListed)] {
-		lines = append(lines, fmt.Sprintf("%s: %s: %s", f.ID, benchmarkName(&changes[0]), trendverdict.Effects(changes)))
-	}
-	if n := len(groups) - maxListed; n > 0 {
-		lines = append(lines, fmt.Sprintf("%s: and %s, which --all lists", f.ID, textfmt.Plural(n, "more benchmark")))
-	}
-	if len(lead.Also) > 0 {
-		lines = append(lines, fmt.Sprintf("%s: also different from then on: %s", f.ID, strings.Join(lead.Also, ", ")))
-	}
-	if command := f.Command(); command != "" {
-		lines = append(lines, "find the cause: "+command)
-	}
-	return lines
-}
-
-func benchmarkName(c *history.Change) string {
-	return strings.TrimSpace(benchio.ShortPackage(c.Package) + " " + c.Label)
-}
-
-// normalizedSuffix marks values that are divided by the machine's speed.
-func normalizedSuffix(by string) string {
-	if by == "" {
-		return ""
-	}
-	return " (normalized)"
-}
-
-// sparkWidth is the number of runs in a sparkline.
-const sparkWidth = 30
-
-// sparkline draws the latest points with one character each.
-func sparkline(points []history.Point) string {
-	bars := []rune("▁▂▃▄▅▆▇█")
-	points = points[max(0, len(points)-sparkWidth):]
-	low, high := math.Inf(1), math.Inf(-1)
-	for _, p := range points {
-		low, high = min(low, p.Value), max(high, p.Value)
-	}
-	var s strings.Builder
-	for _, p := range points {
-		i := 0
-		if high > low {
-			i = int((p.Value - low) / (high - low) * float64(len(bars)-1))
-		}
-		s.WriteRune(bars[i])
-	}
-	return s.String()
 }
