@@ -37,16 +37,18 @@ Capacity/clients=512
   capacity 10 k/s, n = 1, within the benchmark's own service level; 10.5 k/s broke it
   headroom 60 % at 4000/s
   6 nodes hold 12 k/s with one of them down
+
 load on 2026-05-30: 10.9 k/s, from 10.9 k/s to 10.9 k/s with 95 %; +100/s per day
   history: 20 steps of 1 day from 2026-05-01
   earlier forecasts of this history were off by 0 % on average, and their 95 % intervals held for 100 % of 10 values
+
 assuming that
-  - a capacity of fewer than 6 samples is their median, else the lower end of its interval
-  - the load is like the measured one, in kind and in size
-  - the capacity is that of 3 machines, and grows as in S/time=virtual/nodes=* with 3, 6, 12 nodes
-  - that curve holds, although it is a model: real processes scale worse than this model: phantom validate measures them
-  - with one node down the others are used to 80 %
-  - the trend and the cycles of the load go on
+  a capacity of fewer than 6 samples is their median, else the lower end of its interval
+  the load is like the measured one, in kind and in size
+  the capacity is that of 3 machines, and grows as in S/time=virtual/nodes=* with 3, 6, 12 nodes
+  that curve holds, although it is a model: real processes scale worse than this model: phantom validate measures them
+  with one node down the others are used to 80 %
+  the trend and the cycles of the load go on
 `, out)
 
 	for want, args := range map[string][]string{

@@ -1,15 +1,14 @@
 package planning
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/forecast"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 )
 
 var (
@@ -64,13 +63,15 @@ func (s *planSpec) reportMetric(c *cli.Console, f *forecast.Forecast, l *limit) 
 		h, lines = newHeadline(l.judge(f).clause(words)), []chartLimit{{"limit", l.value}}
 		h.Sentence += " " + extreme
 	}
-	err := cli.Show(c, func() { fmt.Fprintf(c.Out, "%s\n  %s\n", h.Sentence, strings.Join(facts, "\n  ")) }, told.asCSV(c, &s.csv, h), cli.JSON(&s.json, struct {
+	d := h.document()
+	d.Add(s.chart(f, lines), document.Items(facts...))
+	err := s.show(c, d, told.asCSV(c, &s.csv, h), cli.JSON(&s.json, struct {
 		headline
 
 		Status   int           `json:"status"`
 		Forecast *loadForecast `json:"forecast"`
 	}{h, h.Verdict.status(), told}))
-	if err = errors.Join(err, s.writePage(f, h, facts, lines)); err != nil {
+	if err != nil {
 		cli.Complain(c, "plan", err)
 		return cli.StatusBadInput
 	}

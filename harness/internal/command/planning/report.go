@@ -3,10 +3,8 @@ package planning
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
@@ -82,10 +80,7 @@ func (s *planSpec) report(ctx context.Context, c *cli.Console, capacities []capa
 		r.Sentence = "With the lowest capacity: " + slices.MinFunc(r.Capacities, func(a, b capacityPlan) int { return cmp.Compare(a.Capacity, b.Capacity) }).Sentence
 	}
 	r.Status = r.Verdict.status()
-	if err = s.print(c, r, f); f != nil {
-		err = errors.Join(err, s.writePlanPage(r, f))
-	}
-	if err != nil {
+	if err := s.show(c, s.planDocument(r, f), cli.JSON(&s.json, r), r.Forecast.asCSV(c, &s.csv, r.headline)); err != nil {
 		cli.Complain(c, "plan", err)
 		return cli.StatusBadInput
 	}
@@ -242,34 +237,4 @@ func (s *loadForecast) loadFacts(f *forecast.Forecast) []string {
 			100*forecast.Confidence, textfmt.SignedDigits(s.PerDay, 3)),
 		"history: " + describeHistory(f), s.record(),
 	}, describePatterns(f)...)
-}
-
-// print prints the plans, the forecast and their assumptions, as text or JSON, or only the forecast as CSV.
-func (s *planSpec) print(c *cli.Console, r *planReport, f *forecast.Forecast) error {
-	return cli.Show(c, func() { s.printText(c, r, f) }, cli.JSON(&s.json, r), r.Forecast.asCSV(c, &s.csv, r.headline))
-}
-
-func (s *planSpec) printText(c *cli.Console, r *planReport, f *forecast.Forecast) {
-	fmt.Fprintf(c.Out, "%s\n\n", r.Sentence)
-	for _, p := range r.Capacities {
-		facts := p.facts()
-		if len(r.Capacities) > 1 && f != nil {
-			facts = append(facts, p.Sentence)
-		}
-		fmt.Fprintf(c.Out, "%s\n  %s\n", p.Benchmark, strings.Join(facts, "\n  "))
-	}
-	if f != nil {
-		fmt.Fprintln(c.Out, strings.Join(r.Forecast.loadFacts(f), "\n  "))
-	}
-	fmt.Fprintf(c.Out, "assuming that\n  - %s\n", strings.Join(r.Assumptions, "\n  - "))
-}
-
-// writePlanPage writes the page of the first capacity.
-func (s *planSpec) writePlanPage(r *planReport, f *forecast.Forecast) error {
-	p := r.Capacities[0]
-	facts, limits := append(p.facts(), r.Forecast.loadFacts(f)...), []chartLimit{{"capacity within " + p.Level, p.Capacity}}
-	if p.Nodes > 0 {
-		limits = append(limits, chartLimit{fmt.Sprintf("%d nodes, one down", p.Nodes), p.NodesHold})
-	}
-	return s.writePage(f, r.headline, append(facts, "assuming that "+strings.Join(r.Assumptions, "; ")), limits)
 }

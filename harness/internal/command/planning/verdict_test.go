@@ -114,8 +114,8 @@ func TestHeadlineNeverContradictsItsRows(t *testing.T) {
 		require.True(t, strings.HasPrefix(out, doc.Sentence+"\n"), about)
 		text, err := os.ReadFile(page)
 		require.NoError(t, err)
-		require.Contains(t, html.UnescapeString(string(text)), fmt.Sprintf("aria-label=%q>", doc.Verdict), about)
-		require.Contains(t, html.UnescapeString(string(text)), "<h1>"+doc.Sentence+"</h1>", about)
+		require.Contains(t, html.UnescapeString(string(text)), `class="verdict `+map[int]string{0: "kept", 1: "missed", 3: "open"}[status]+`"`, about)
+		require.Contains(t, html.UnescapeString(string(text)), `<h1 id="sentence">`+doc.Sentence+"</h1>", about)
 	}
 	for _, v := range []string{"not reached", "possibly reached", "reached", "exceeded"} {
 		require.GreaterOrEqual(t, seen[v], 5, "the series must cover each verdict: %v", seen)
