@@ -65,6 +65,8 @@ type Table struct {
 	Rows    [][]Cell
 	// Continues omits the head on the terminal, for rows that are printed as they are measured. The columns then need their Width.
 	Continues bool
+	// HasCards shows each row as a card on a phone, for rows that are read one by one.
+	HasCards bool
 }
 
 // Add appends a row.
@@ -75,6 +77,9 @@ type Column struct {
 	Title     string
 	IsNumeric bool // aligned to the right
 	Width     int  // the fewest characters on the terminal
+
+	Tooltip    string
+	IsPageOnly bool // such as a column that has only bars
 }
 
 // Left returns columns of text.
@@ -98,6 +103,9 @@ type Cell struct {
 	Text Text
 	Note string // in small print below; on the terminal below the row
 	Bar  *Bar
+
+	// Only the page has these. Aside is small print.
+	Aside, Tooltip string
 }
 
 // Cells returns cells of plain strings.
@@ -121,6 +129,8 @@ type Chart struct {
 	Title string
 	Kind  ChartKind
 	Data  json.RawMessage // charts.js describes it for each kind
+	// Instead is what the terminal and Markdown show. It may be empty.
+	Instead List
 }
 
 // A ChartKind names a function of charts.js.
@@ -130,6 +140,10 @@ type ChartKind string
 const (
 	LoadCurves ChartKind = "load"     // latency over the offered rate
 	Forecast   ChartKind = "forecast" // a history, and its continuation with an interval
+
+	LatencyCurves ChartKind = "curves" // latency by percentile
+	HeatMap       ChartKind = "heat"   // operations by time and latency
+	TimeSeries    ChartKind = "series" // lines over the time since the start
 )
 
 // A FlameGraph is a file that package flamegraph has written. The page says so if it is not.
@@ -175,14 +189,18 @@ func Findings(all []finding.Finding, steps int) (fields Fields) {
 }
 
 func (t Text) isEmpty() bool       { return t.String() == "" }
-func (s Section) isEmpty() bool    { return len(nonEmpty(s.Blocks)) == 0 }
-func (f Fold) isEmpty() bool       { return len(nonEmpty(f.Blocks)) == 0 }
+func (s Section) isEmpty() bool    { return areEmpty(s.Blocks) }
+func (f Fold) isEmpty() bool       { return areEmpty(f.Blocks) }
 func (l List) isEmpty() bool       { return len(l) == 0 }
 func (f Fields) isEmpty() bool     { return len(f) == 0 }
 func (l Listing) isEmpty() bool    { return l.Text == "" }
 func (t *Table) isEmpty() bool     { return len(t.Rows) == 0 }
 func (c Chart) isEmpty() bool      { return len(c.Data) == 0 }
 func (g FlameGraph) isEmpty() bool { return false }
+
+func areEmpty(blocks []Block) bool {
+	return !slices.ContainsFunc(blocks, func(b Block) bool { return !b.isEmpty() })
+}
 
 func nonEmpty(blocks []Block) []Block {
 	return slices.DeleteFunc(slices.Clone(blocks), Block.isEmpty)

@@ -9,8 +9,12 @@
 //
 //	                   terminal        Markdown   HTML
 //	closed Fold        its Hint        folded     folded
-//	Chart, FlameGraph  no              no         yes
+//	FlameGraph         no              no         yes
+//	Chart              its Instead     likewise   yes
+//	Plot, Breakdown    as a table      likewise   yes
 //	Bar, Span.Link     no              only URLs  yes
+//
+// Markdown stays below the size of a job summary on GitHub: it cuts tables and leaves out blocks, and says so.
 //
 // Formats for programs, such as JSON, JUnit and benchmark text, have their own encoders.
 package document

@@ -12,6 +12,8 @@ type Document struct {
 	Title string
 	// Headline is the verdict in one sentence.
 	Headline string
+	// Detail is a sentence or two that explain the headline. It may be empty.
+	Detail string
 	// Status is the exit status of the command.
 	Status int
 	// Tone is that of the headline. The default follows Status.

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"html"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -108,12 +109,17 @@ benchgate gate
 func TestUsersTextStaysText(t *testing.T) {
 	const evil = "1. </script><img src=x>|`` @ann #12 [a](b)\x1b[2J\n# *x*"
 	text := document.Text{{Text: evil}, {Text: evil, Style: document.Strong, Link: "javascript:alert(1)"}, {Text: evil, Style: document.Verdict}}
+	axis := document.Axis{Title: evil, Ticks: []document.Tick{{Label: evil}}}
 	inner := []document.Block{
 		text, document.List{text}, document.Fields{{Label: evil, Value: text}, {Value: text}},
 		&document.Table{Caption: evil, Columns: document.Left(evil), Rows: [][]document.Cell{{{Text: text, Note: evil}}}},
-		document.FlameGraph{Name: evil, SVG: []byte(evil)}, document.Chart{Title: evil, Data: []byte(`"</script><img src=x>"`)},
+		document.FlameGraph{Name: evil, SVG: []byte(evil)}, document.Chart{Title: evil, Data: []byte(`"</script><img src=x>"`), Instead: document.List{text}},
+		document.Grid{document.Stack{text}, document.Plot{
+			Title: evil, Description: evil, Note: evil, X: axis, Y: axis, Lines: []document.Line{{Name: evil, Points: []document.Point{{Tooltip: evil}}}},
+			Table: &document.Table{HasCards: true, Columns: []document.Column{{Title: evil, Tooltip: evil, IsNumeric: true}}, Rows: [][]document.Cell{{{Aside: evil, Tooltip: evil}}}},
+		}},
 	}
-	terminal, markdown, page := render(t, &document.Document{Title: evil, Headline: evil, Facts: []string{evil}, Blocks: []document.Block{
+	terminal, markdown, page := render(t, &document.Document{Title: evil, Headline: evil, Detail: evil, Facts: []string{evil}, Blocks: []document.Block{
 		document.Section{Title: evil, ID: evil, Blocks: inner}, document.Fold{Summary: text, ID: evil, IsOpen: true, Blocks: inner},
 	}})
 	require.NotContains(t, terminal, "\x1b")
@@ -156,4 +162,31 @@ func TestRowsThatComeLaterKeepTheirColumns(t *testing.T) {
 	document.Print(&cli.Console{Out: &out}, &document.Table{Columns: columns, Rows: [][]document.Cell{document.Cells("10", "held")}})
 	document.Print(&cli.Console{Out: &out}, &document.Table{Columns: columns, Rows: [][]document.Cell{document.Cells("20,000", "missed")}, Continues: true})
 	require.Equal(t, "  rate  verdict\n    10  held\n20,000  missed\n", out.String())
+}
+
+func TestTextHasTablesInPlaceOfGraphics(t *testing.T) {
+	sizes := &document.Table{Columns: []document.Column{{Title: "range", IsPageOnly: true}, {Title: "nodes"}}, Rows: [][]document.Cell{document.Cells("bar", "3")}}
+	line := []document.Line{{Points: []document.Point{{X: 0, Y: 0}, {X: 2, Y: 1}}}}
+	terminal, markdown, page := render(t, &document.Document{Headline: "Fine.", Detail: "All pass.", Blocks: []document.Block{document.Grid{
+		document.Plot{Title: "Scaling", X: document.Axis{To: 2}, Y: document.Axis{To: 1}, Lines: line, Table: sizes},
+		document.Plot{Title: "only on the page", Lines: line},
+		document.Breakdown{Title: "Time", Rows: []document.BreakdownRow{{
+			Name: "put", Mean: document.Say("1 ms"), States: "locks 75 %", Cause: document.Say("a hot row"), Segments: []document.Segment{{State: "locks", Share: 0.75}},
+			Details: []document.Block{document.Chart{Kind: document.HeatMap, Data: []byte("{}")}},
+		}}},
+	}}})
+	require.Equal(t, "Fine.\nAll pass.\n\nScaling:\nnodes\n3\n\nTime:\n     mean  states      bottleneck\nput  1 ms  locks 75 %  a hot row\n", terminal)
+	require.Equal(t, "## Fine.\n\nAll pass.\n\n### Scaling\n\n| nodes |\n|---|\n| 3 |\n\n### Time\n\n"+
+		"|  | mean | states | bottleneck |\n|---|--:|---|---|\n| put | 1 ms | locks 75 % | a hot row |\n", markdown)
+	for _, part := range []string{`points="0,104 432,9"`, ">bar</th>", `class="st-locks" style="width:75%"`, "uPlot 1."} {
+		require.Contains(t, page, part)
+	}
+}
+
+func TestMarkdownFitsAJobSummary(t *testing.T) {
+	long := strings.Repeat("x", 10_000)
+	table := &document.Table{Columns: document.Left("name"), Rows: slices.Repeat([][]document.Cell{document.Cells(long)}, 120)}
+	markdown := document.Markdown(table, document.Section{Title: "many", Blocks: slices.Repeat([]document.Block{document.Say(long)}, 20)}, document.Say("the end"))
+	require.Less(t, len(markdown), 1<<20)
+	require.Regexp(t, `(?s)\n\d+ more\.\n.*\n\d+ parts left out here.*\nthe end\n$`, markdown)
 }

@@ -35,7 +35,7 @@ const themeScript = `try { const t = localStorage.getItem("phantom-theme"); if (
 
 var parsePage = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("page").Funcs(template.FuncMap{
-		"nested": nested, "capitalize": capitalize, "percent": percent, "barWidth": barWidth,
+		"nested": nested, "capitalize": capitalize, "percent": percent, "barWidth": barWidth, "draw": draw,
 		"isGraph": flamegraph.IsGraph, "svg": func(svg []byte) template.HTML { return template.HTML(svg) },
 		"class":    func(t Tone) string { return toneClasses[t] },
 		"isCode":   func(s Span) bool { return s.Style == Code },
@@ -106,6 +106,12 @@ func hasChart(blocks []Block) bool {
 			return hasChart(b.Blocks)
 		case Fold:
 			return hasChart(b.Blocks)
+		case Grid:
+			return hasChart(b)
+		case Stack:
+			return hasChart(b)
+		case Breakdown:
+			return slices.ContainsFunc(b.Rows, func(row BreakdownRow) bool { return hasChart(row.Details) })
 		}
 		_, isChart := b.(Chart)
 		return isChart

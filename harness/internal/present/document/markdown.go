@@ -5,7 +5,12 @@ import (
 	"io"
 	"regexp"
 	"strings"
+
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
+
+// maxMarkdownBytes leaves a margin below 1 MiB, above which GitHub drops a job summary entirely.
+const maxMarkdownBytes = 900 << 10
 
 // WriteMarkdown writes the document for a comment or a job summary on GitHub.
 func (d *Document) WriteMarkdown(w io.Writer) error {
@@ -13,32 +18,49 @@ func (d *Document) WriteMarkdown(w io.Writer) error {
 	if d.Title != "" {
 		headline = d.Title + ": " + headline
 	}
-	blocks := append([]Block{Say(strings.Join(d.Facts, "; "))}, d.Blocks...)
+	blocks := append([]Block{Say(d.Detail), Say(strings.Join(d.Facts, "; "))}, d.Blocks...)
 	_, err := io.WriteString(w, joinParagraphs("## "+escapeMarkdown(headline)+"\n", Markdown(blocks...)))
 	return err
 }
 
 // Markdown returns blocks without a headline, as a part of a longer text.
-func Markdown(blocks ...Block) string { return markdownBlocks(blocks, 3) }
+func Markdown(blocks ...Block) string { return markdownBlocks(blocks, 3, maxMarkdownBytes) }
 
-// markdownBlocks renders blocks whose sections have a heading of the given level.
-func markdownBlocks(blocks []Block, level int) (lines string) {
-	for _, b := range nonEmpty(blocks) {
-		lines = joinParagraphs(lines, markdownBlock(b, level))
+// markdownBlocks renders blocks whose sections have a heading of the given level. It leaves out those that exceed room, in bytes.
+func markdownBlocks(blocks []Block, level, room int) string {
+	var parts []string
+	leftOut := 0
+	for _, b := range withoutGraphics(blocks) {
+		// A long block leaves an eighth of the room to those behind it.
+		part := markdownBlock(b, level, room-room/8)
+		switch {
+		case part == "":
+		case len(part) >= room:
+			leftOut++
+		default:
+			parts = append(parts, part)
+			room -= len(part) + 1
+		}
 	}
-	return lines
+	if leftOut > 0 {
+		parts = append(parts, textfmt.Plural(leftOut, "part")+" left out here: the size of a job summary is limited.\n")
+	}
+	return strings.Join(parts, "\n")
 }
 
-func markdownBlock(b Block, level int) string {
+func markdownBlock(b Block, level, room int) string {
 	var lines strings.Builder
 	switch b := b.(type) {
 	case Text:
 		return startLine(markdownText(b, false)) + "\n"
 	case Section:
-		return below(strings.Repeat("#", min(level, 6))+" "+escapeMarkdown(b.Title)+"\n", markdownBlocks(b.Blocks, level+1))
+		return below(strings.Repeat("#", min(level, 6))+" "+escapeMarkdown(b.Title)+"\n", markdownBlocks(b.Blocks, level+1, room))
 	case Fold:
-		inner := markdownBlocks(b.Blocks, level)
-		if b.IsPageOnly || inner == "" {
+		if b.IsPageOnly {
+			return ""
+		}
+		inner := markdownBlocks(b.Blocks, level, room)
+		if inner == "" {
 			return ""
 		}
 		tag := "<details>"
@@ -65,12 +87,12 @@ func markdownBlock(b Block, level int) string {
 		fence := fenceAround(b.Text, 3)
 		fmt.Fprintf(&lines, "%s%s\n%s\n%[1]s\n", fence, b.Language, strings.TrimRight(b.Text, "\n"))
 	case *Table:
-		return markdownTable(b)
+		return markdownTable(b, room)
 	}
 	return lines.String()
 }
 
-func markdownTable(t *Table) string {
+func markdownTable(t *Table, room int) string {
 	var lines strings.Builder
 	if t.Caption != "" {
 		fmt.Fprintf(&lines, "%s\n\n", startLine(escapeMarkdown(t.Caption)))
@@ -85,7 +107,11 @@ func markdownTable(t *Table) string {
 		}
 	}
 	fmt.Fprintf(&lines, "|\n%s\n", rule)
-	for _, row := range t.Rows {
+	for i, row := range t.Rows {
+		if lines.Len() > room {
+			fmt.Fprintf(&lines, "\n%d more.\n", len(t.Rows)-i)
+			break
+		}
 		for _, cell := range row {
 			text := markdownText(cell.Text, true)
 			if cell.Note != "" {

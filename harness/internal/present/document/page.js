@@ -35,6 +35,9 @@
 	});
 	addEventListener("afterprint", () => { for (const d of folded) d.open = false; });
 
+	// An open row of a breakdown moves below its neighbour in the grid.
+	for (const d of document.querySelectorAll(".breakdown > details")) d.addEventListener("toggle", () => d.scrollIntoView({ block: d.open ? "start" : "nearest" }));
+
 	for (const b of document.querySelectorAll(".copy")) {
 		b.hidden = false;
 		b.addEventListener("click", async () => {

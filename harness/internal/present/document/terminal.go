@@ -13,6 +13,9 @@ import (
 func (d *Document) Print(c *cli.Console) {
 	t := terminal{c}
 	head := t.text(Toned(d.tone(), d.Headline), false) + "\n"
+	if d.Detail != "" {
+		head += t.text(Say(d.Detail), false) + "\n"
+	}
 	if len(d.Facts) > 0 {
 		head += t.text(Toned(Soft, strings.Join(d.Facts, "; ")), false) + "\n"
 	}
@@ -28,7 +31,7 @@ type terminal struct{ console *cli.Console }
 // blocks puts an empty line between blocks, except between paragraphs, and between a paragraph and the list that it introduces.
 func (t terminal) blocks(blocks []Block) (lines string) {
 	followsText := false
-	for _, b := range nonEmpty(blocks) {
+	for _, b := range withoutGraphics(blocks) {
 		next := t.block(b)
 		if next == "" {
 			continue

@@ -2,6 +2,8 @@ package pagetest
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/base64"
 	"fmt"
 	"html"
 	"os"
@@ -40,6 +42,9 @@ var console = regexp.MustCompile(`CONSOLE.*`)
 func Open(t *testing.T, chromium, page, script string, dark bool, widths ...int) []string {
 	t.Helper()
 	dir := t.TempDir()
+	// A policy of hashes stays in force, so that the page's own scripts are tested under it.
+	hash := sha256.Sum256([]byte(script))
+	page = strings.Replace(page, "script-src &#39;sha256-", "script-src 'sha256-"+base64.StdEncoding.EncodeToString(hash[:])+"' 'sha256-", 1)
 	page = strings.Replace(page, "</body>", "<script>"+script+"</script></body>", 1)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "page.html"), []byte(page), 0o600))
 	var outer strings.Builder
