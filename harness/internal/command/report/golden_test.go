@@ -37,7 +37,7 @@ func written(t testing.TB, write func(io.Writer) error) string {
 }
 
 // assets are the parts of a page that are the same in every one.
-var assets = regexp.MustCompile(`(?s)(<style>|<script>).*?(</style>|</script>)`)
+var assets = regexp.MustCompile(`(?s)(<style>|<script>|script-src &#39;sha).*?(</style>|</script>|">\n<meta)`)
 
 func TestForms(t *testing.T) {
 	m := build(t, profiledFixture(t))

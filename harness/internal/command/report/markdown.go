@@ -52,9 +52,6 @@ func (m *Model) WriteMarkdown(w io.Writer) error {
 	return nil
 }
 
-// maxNotices bounds the notices in Markdown.
-const maxNotices = 50
-
 // markdownBaselines lists the expectations. Those without results are collapsed, because they are the majority
 // if only a few benchmarks ran.
 func (m *Model) markdownBaselines(s *strings.Builder) {

@@ -2,19 +2,16 @@ package report
 
 import (
 	"cmp"
-	_ "embed" // the page
 	"fmt"
-	"html/template"
 	"io"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/history"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/trendverdict"
-	"github.com/phantomdb/phantomdb/harness/internal/present/webpage"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -25,198 +22,183 @@ type TrendPage struct {
 	Made     time.Time
 }
 
-// A trendView is the input of the HTML template.
-type trendView struct{ *TrendPage }
+const (
+	maxOpenFindings     = 3  // those that are unfolded
+	maxListedBenchmarks = 10 // of a finding; only the page has the others
 
-// A trendPackage has the series of a package's benchmarks.
-type trendPackage struct {
-	Name       string
-	Benchmarks []trendBenchmark
-}
-
-// A trendBenchmark has a series for each unit and machine.
-type trendBenchmark struct {
-	Name   string
-	Series []*history.Series
-}
-
-// maxOpenCharts is the number of open findings that the page shows unfolded.
-const maxOpenCharts = 3
-
-// Verdict returns the summary of the page.
-func (p trendView) Verdict() Verdict {
-	v, state := trendverdict.Of(p.Trend, len(p.Problems)), StateOpen
-	switch v.Kind {
-	case trendverdict.Regressed:
-		state = StateMissed
-	case trendverdict.OK:
-		state = StateKept
-	}
-	return Verdict{State: state, Sentence: v.Sentence, Detail: v.Cause}
-}
-
-// Project returns the name of the measured project.
-func (p trendView) Project() string {
-	var packages []string
-	for _, s := range p.Trend.Series {
-		packages = append(packages, s.Package)
-	}
-	return Project(packages)
-}
-
-// Findings returns the open findings, or all others.
-func (p trendView) Findings(areOpen bool) []trendverdict.Group {
-	return slices.DeleteFunc(trendverdict.Groups(p.Trend), func(f trendverdict.Group) bool { return f.IsOpen() != areOpen })
-}
-
-// Packages groups the shown series, which are sorted by package and benchmark.
-func (p trendView) Packages() (list []trendPackage) {
-	for _, s := range p.Shown() {
-		if name := cmp.Or(shortPackage(s.Package), "benchmarks"); len(list) == 0 || list[len(list)-1].Name != name {
-			list = append(list, trendPackage{Name: name})
-		}
-		last := &list[len(list)-1]
-		if n := len(last.Benchmarks); n == 0 || last.Benchmarks[n-1].Name != s.Benchmark {
-			last.Benchmarks = append(last.Benchmarks, trendBenchmark{Name: s.Benchmark})
-		}
-		b := &last.Benchmarks[len(last.Benchmarks)-1]
-		b.Series = append(b.Series, s)
-	}
-	return list
-}
-
-// Facts describes the history: its runs and their time span.
-func (p trendView) Facts() string {
-	t := p.Trend
-	return fmt.Sprintf("%s from %s to %s, %d series, %d of them long enough to judge", textfmt.Plural(t.Runs, "run"), t.First.Format(time.DateOnly), t.Last.Format(time.DateOnly),
-		len(t.Series), t.Judged)
-}
-
-// Shown returns the series that the page draws, up to a limit.
-func (p trendView) Shown() []*history.Series {
-	return p.Trend.Series[:min(len(p.Trend.Series), MaxCases)]
-}
-
-var (
-	//go:embed page/trend.html
-	trendText string
-	trendPage = sync.OnceValue(func() *template.Template {
-		return template.Must(template.New("trend").Funcs(template.FuncMap{
-			"css": webpage.Style, "sign": verdictSign, "number": NumberOf, "short": shortPackage, "plural": textfmt.Plural,
-			"metric": trendverdict.Metric, "normalization": trendverdict.Normalization, "join": strings.Join, "finding": findingViewOf,
-
-			"effect": formatEffect, "share": func(v float64) string { return fmt.Sprintf("%.1f %%", 100*v) }, "day": func(t time.Time) string { return t.Format(time.DateOnly) },
-			"mark": stateClass, "last": func(s *history.Series) float64 { return s.Points[len(s.Points)-1].Value },
-		}).Parse(trendText))
-	})
+	trendManual = "https://github.com/phantomdb/phantomdb/blob/main/docs/benchmarking/trend.md"
 )
 
-// A findingView is the input of the template of a finding.
-type findingView struct {
-	trendverdict.Group
-
-	Page       trendView
-	IsUnfolded bool
-}
-
-func findingViewOf(p trendView, f trendverdict.Group, position int) findingView {
-	return findingView{f, p, f.IsOpen() && position < maxOpenCharts}
-}
-
-// WriteHTML writes a single self-contained page without scripts.
-func (p *TrendPage) WriteHTML(w io.Writer) error {
-	if err := trendPage().Execute(w, trendView{p}); err != nil {
-		return fmt.Errorf("report: trend: %w", err)
-	}
-	return nil
-}
+// WriteHTML writes the findings and all series as one page.
+func (p *TrendPage) WriteHTML(w io.Writer) error { return p.document().WriteHTML(w) }
 
 // WriteMarkdown writes the findings for the summary of a CI job.
-func (p *TrendPage) WriteMarkdown(w io.Writer) error {
-	var s strings.Builder
-	view := trendView{p}
-	v := view.Verdict()
-	fmt.Fprintf(&s, "## %s %s\n\n%s.\n\n", verdictSign(v.State), v.Sentence, strings.TrimSpace(textfmt.EscapeMarkdown(v.Detail)+" "+view.Facts()))
-	for _, one := range p.Problems[:min(len(p.Problems), maxNotices)] {
-		fmt.Fprintf(&s, "- %s\n", textfmt.EscapeMarkdown(one.String()))
+func (p *TrendPage) WriteMarkdown(w io.Writer) error { return p.document().WriteMarkdown(w) }
+
+func (p *TrendPage) document() *document.Document {
+	t := p.Trend
+	var packages []string
+	for _, s := range t.Series {
+		packages = append(packages, s.Package)
 	}
-	if len(p.Problems) > 0 {
-		s.WriteByte('\n')
+	v := trendverdict.Of(t, len(p.Problems))
+	d := &document.Document{
+		Title: "Benchmark trend", Headline: v.Sentence, Detail: v.Cause,
+		Tone: cmp.Or(map[trendverdict.Kind]document.Tone{trendverdict.Regressed: document.Bad, trendverdict.OK: document.Good}[v.Kind], document.Open),
+		Facts: []string{
+			Project(packages), fmt.Sprintf("%s from %s to %s", textfmt.Plural(t.Runs, "run"), t.First.Format(time.DateOnly), t.Last.Format(time.DateOnly)),
+			fmt.Sprintf("%d series, %d of them long enough to judge", len(t.Series), t.Judged), p.Made.Format(time.DateOnly),
+		},
 	}
-	findings := trendverdict.Groups(p.Trend)
-	if len(findings) > 0 {
-		s.WriteString("| | change | before | after | metric | benchmark | commits | id |\n|---|--:|--:|--:|---|---|---|---|\n")
+	var unread []Notice
+	for _, problem := range p.Problems {
+		unread = append(unread, Notice{Kind: "unread", Text: problem.String()})
 	}
-	var details strings.Builder
-	for i, f := range findings {
-		if s.Len()+details.Len() > maxMarkdown {
-			fmt.Fprintf(&details, "\n%d more.\n", len(findings)-i)
-			break
-		}
-		writeFindingRow(&s, f)
+	findings := trendverdict.Groups(t)
+	d.Add(noticeList(unread, document.Open), trendTable(findings))
+
+	var open, others []document.Block
+	for _, f := range findings {
+		fold := p.findingFold(f)
 		if f.IsOpen() {
-			writeFindingDetails(&details, f)
+			fold.IsOpen = len(open) < maxOpenFindings
+			open = append(open, fold)
+		} else {
+			fold.IsPageOnly = true
+			others = append(others, fold)
 		}
 	}
-	s.WriteString(details.String())
-	if _, err := io.WriteString(w, s.String()); err != nil {
-		return fmt.Errorf("report: trend: %w", err)
-	}
-	return nil
+	d.Add(open...)
+	d.Add(document.Section{Title: "Other changes", ID: "changes", Blocks: others}, p.seriesSection())
+	return d
 }
 
-func writeFindingRow(s *strings.Builder, f trendverdict.Group) {
-	c := f.Lead()
-	state, metric, name := string(c.State), trendverdict.Metric(c.Unit), benchmarkTitle(c)
-	if c.Reason != "" {
-		state += ": " + c.Reason
+// trendTable has a row for each finding.
+func trendTable(findings []trendverdict.Group) *document.Table {
+	table := &document.Table{HasCards: true, Columns: slices.Concat(
+		document.Left("state"), document.Right("change", "before", "after"), document.Left("metric", "benchmark", "commits", "id"),
+	)}
+	for _, f := range findings {
+		c := f.Lead()
+		metric := trendverdict.Metric(c.Unit)
+		if c.By != "" {
+			metric += " (normalized)"
+		}
+		row := []document.Cell{{Text: document.Judged(stateTone(c), string(c.State)), Note: c.Reason}}
+		row = append(row, document.Cells(formatEffect(c), formatNumber(c.Before, c.Unit).String(), formatNumber(c.After, c.Unit).String(),
+			metric, findingSubject(f), c.Good+" to "+c.Bad)...)
+		table.Add(append(row, document.Cell{Text: linkTo(f.ID, f.ID)})...)
 	}
-	if c.By != "" {
-		metric += " (normalized)"
+	return table
+}
+
+// findingFold has the chart of a finding, what it affects, and the command that finds its cause.
+func (p *TrendPage) findingFold(f trendverdict.Group) document.Fold {
+	lead, groups := f.Lead(), f.ByBenchmark()
+	commits := fmt.Sprintf("%s has the old level, and %s the new one.", lead.Good, lead.Bad)
+	if len(lead.Also) > 0 {
+		commits += " Also different from then on: " + strings.Join(lead.Also, ", ") + "."
 	}
+	var effects document.List
+	for _, changes := range groups[:min(len(groups), maxListedBenchmarks)] {
+		effects = append(effects, document.Say(benchmarkTitle(&changes[0])+": "+trendverdict.Effects(changes)))
+	}
+	if n := len(groups) - maxListedBenchmarks; n > 0 {
+		effects = append(effects, document.Say("and "+textfmt.Plural(n, "more benchmark")))
+	}
+	text := document.Stack{document.Say(commits), effects, document.Listing{Label: "find the cause", Language: "sh", Text: f.Command()}}
+	if f.IsOpen() {
+		text = append(text, document.Text{
+			{Text: "If the change is intended: "}, {Text: "trend annotate " + f.ID + " --accept REASON", Style: document.Code},
+			{Text: " ("}, {Text: "manual", Link: trendManual}, {Text: ")"},
+		})
+	}
+	chart := p.changePlot(lead)
+	chart.Note = "The dashed line is the median before and after the change."
+	if by := trendverdict.Normalization(lead.By); by != "" {
+		chart.Note += " The values are " + by + "."
+	}
+	fold := document.Fold{ID: f.ID, Blocks: []document.Block{document.Grid{chart, text}}, Summary: document.Text{
+		{Text: string(lead.State), Style: document.Verdict, Tone: stateTone(lead)},
+		{Text: " " + trendverdict.Metric(lead.Unit) + " " + formatEffect(lead), Style: document.Strong},
+		{Text: " in " + findingSubject(f)}, {Text: " " + lead.Time.Format(time.DateOnly), Tone: document.Soft},
+	}}
+	if len(f.Changes) > 1 {
+		var charts document.Grid
+		for _, c := range slices.Concat(groups...) {
+			chart := p.changePlot(&c)
+			chart.Note = joinKnown("; ", benchmarkTitle(&c), fmt.Sprintf("%s, %s to %s, %s", c.State, c.Good, c.Bad, c.ID), trendverdict.Normalization(c.By))
+			charts = append(charts, chart)
+		}
+		fold.Blocks = append(fold.Blocks, document.Fold{Summary: document.Sayf("All %d changes of this finding", len(f.Changes)), Blocks: []document.Block{charts}, IsPageOnly: true})
+	}
+	return fold
+}
+
+// seriesSection has a chart of each series, by package and benchmark. The series are sorted by these.
+func (p *TrendPage) seriesSection() document.Section {
+	shown := p.Trend.Series[:min(len(p.Trend.Series), MaxCases)]
+	about := "Charts space the runs evenly. Noise is the standard deviation between consecutive runs."
+	if len(shown) < len(p.Trend.Series) {
+		about += fmt.Sprintf(" The first %d of %d; trend show --all --json has them all.", len(shown), len(p.Trend.Series))
+	}
+	section := document.Section{Title: "All series", ID: "series"}
+	packages := splitBy(shown, func(s *history.Series) string { return s.Package })
+	for _, ofPackage := range packages {
+		benchmarks := splitBy(ofPackage, func(s *history.Series) string { return s.Benchmark })
+		blocks := []document.Block{document.Toned(document.Soft, about)}
+		for _, ofBenchmark := range benchmarks {
+			var charts document.Grid
+			for _, s := range ofBenchmark {
+				charts = append(charts, seriesPlot(s))
+			}
+			blocks = append(blocks, document.Fold{
+				Summary: foldTitle(ofBenchmark[0].Benchmark, fmt.Sprint(len(charts), " series")), Blocks: []document.Block{charts}, IsOpen: len(benchmarks) == 1,
+			})
+		}
+		section.Blocks = append(section.Blocks, document.Fold{
+			Summary: foldTitle(cmp.Or(shortPackage(ofPackage[0].Package), "benchmarks"), textfmt.Plural(len(benchmarks), "benchmark")),
+			Blocks:  blocks, IsOpen: len(packages) == 1, IsPageOnly: true,
+		})
+	}
+	return section
+}
+
+// splitBy splits series where their key changes.
+func splitBy(series []*history.Series, key func(*history.Series) string) (groups [][]*history.Series) {
+	for i, s := range series {
+		if i == 0 || key(s) != key(series[i-1]) {
+			groups = append(groups, nil)
+		}
+		groups[len(groups)-1] = append(groups[len(groups)-1], s)
+	}
+	return groups
+}
+
+func findingSubject(f trendverdict.Group) string {
 	if n := len(f.ByBenchmark()) - 1; n > 0 {
-		name += fmt.Sprintf(" and %d more", n)
+		return fmt.Sprintf("%s and %d more", benchmarkTitle(f.Lead()), n)
 	}
-	escape := textfmt.EscapeMarkdown
-	fmt.Fprintf(s, "| %s | %s | %s | %s | %s | %s | %s to %s | %s |\n",
-		escape(state), formatEffect(c), formatNumber(c.Before, c.Unit), formatNumber(c.After, c.Unit), escape(metric), escape(name), escape(c.Good), escape(c.Bad), escape(f.ID))
-}
-
-// writeFindingDetails lists what a finding affects, and the command that finds its cause.
-func writeFindingDetails(s *strings.Builder, f trendverdict.Group) {
-	const maxListed = 10
-	fmt.Fprintf(s, "\n### %s\n\n", textfmt.EscapeMarkdown(f.ID))
-	groups := f.ByBenchmark()
-	for _, changes := range groups[:min(len(groups), maxListed)] {
-		fmt.Fprintf(s, "- %s\n", textfmt.EscapeMarkdown(benchmarkTitle(&changes[0])+": "+trendverdict.Effects(changes)))
-	}
-	if n := len(groups) - maxListed; n > 0 {
-		fmt.Fprintf(s, "- and %s\n", textfmt.Plural(n, "more benchmark"))
-	}
-	// No text can end an indented block, and a reader copies the command as it is.
-	if command := f.Command(); command != "" {
-		fmt.Fprintf(s, "\nFind the cause ([manual](https://github.com/phantomdb/phantomdb/blob/main/docs/benchmarking/trend.md)):\n\n    %s\n", strings.NewReplacer("\n", " ", "\r", " ").Replace(command))
-	}
+	return benchmarkTitle(f.Lead())
 }
 
 func benchmarkTitle(c *history.Change) string {
-	return strings.TrimSpace(shortPackage(c.Package) + " " + cmp.Or(c.Label, c.Benchmark))
+	return joinKnown(" ", shortPackage(c.Package), cmp.Or(c.Label, c.Benchmark))
 }
 
 func formatEffect(c *history.Change) string {
 	return strings.Replace(trendverdict.Effect(c), "-", "−", 1)
 }
 
-// stateClass returns the CSS class of a change's state.
-func stateClass(c *history.Change) string {
+func stateTone(c *history.Change) document.Tone {
 	if c.New() {
-		return "v-miss"
+		return document.Bad
 	}
 	switch c.State {
 	case trendverdict.StateSuspect, history.StateMachine, history.StateChanged:
-		return "v-missing"
+		return document.Open
 	case history.StateImproved, history.StateDrift:
-		return "v-pass"
+		return document.Good
 	}
-	return "v-not"
+	return document.Soft
 }

@@ -4,59 +4,37 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/history"
+	"github.com/phantomdb/phantomdb/harness/internal/judge/trendverdict"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 )
 
-// The plot area of a trend chart, within the viewBox of page/trend.html. The labels of the axes are outside of it.
-const plotLeft, plotRight, plotTop, plotBottom = 68, 432, 9, 104
-
-// A trendChart is the drawing of a series. Its runs are evenly spaced.
-type trendChart struct {
-	Description   string
-	Points        string
-	Levels        string // the path of the levels around a change, if there is one
-	Values, Dates []axisTick
+// seriesPlot returns the chart of a series, with its latest value and its noise.
+func seriesPlot(s *history.Series) document.Plot {
+	plot := plotRuns(s)
+	plot.Title = trendverdict.Metric(s.Unit)
+	if s.Label != "" && s.Label != s.Benchmark {
+		plot.Title += ", " + s.Label
+	}
+	latest := NumberOf(s.Points[len(s.Points)-1].Value, s.Unit)
+	plot.Note = joinKnown("; ", fmt.Sprintf("%s: latest %v, noise %.1f %%, %s", s.Unit, latest, 100*s.Noise, textfmt.Plural(len(s.Points), "run")),
+		trendverdict.Normalization(s.By))
+	return plot
 }
 
-// An axisTick is a labelled position on an axis.
-type axisTick struct {
-	At     float64
-	Label  string
-	Anchor string // the end of a date that is at its position, as in SVG's text-anchor
-}
-
-// A chartScale maps runs and values to the plot area.
-type chartScale struct {
-	runs      int
-	low, high float64
-}
-
-func (s chartScale) x(run float64) float64 {
-	return math.Round(10*(plotLeft+(plotRight-plotLeft)*run/float64(max(s.runs-1, 1)))) / 10
-}
-
-func (s chartScale) y(v float64) float64 {
-	return math.Round(10*(plotBottom-(plotBottom-plotTop)*(v-s.low)/(s.high-s.low))) / 10
-}
-
-// SeriesChart returns the drawing of a series.
-func (p trendView) SeriesChart(s *history.Series) *trendChart {
-	chart, _ := drawSeries(s)
-	return chart
-}
-
-// ChangeChart returns the drawing of the series that has a change, nil if the series is gone. The levels reach to the
+// changePlot returns the chart of the series that has a change. It is empty if the series is gone. The levels reach to the
 // neighbouring changes.
-func (p trendView) ChangeChart(c *history.Change) *trendChart {
+func (p *TrendPage) changePlot(c *history.Change) document.Plot {
 	i := slices.IndexFunc(p.Trend.Series, func(s *history.Series) bool { return s.Key == c.Key && s.Machine == c.Machine })
 	if i < 0 {
-		return nil
+		return document.Plot{}
 	}
 	s := p.Trend.Series[i]
-	chart, scale := drawSeries(s, c.Before, c.After)
+	plot := plotRuns(s, c.Before, c.After)
+	plot.Title = fmt.Sprintf("%s %s: %v before, %v after", trendverdict.Metric(c.Unit), formatEffect(c), NumberOf(c.Before, c.Unit), NumberOf(c.After, c.Unit))
 	position := func(run string) float64 {
 		return float64(slices.IndexFunc(s.Points, func(p history.Point) bool { return p.Run >= run })) - 0.5
 	}
@@ -71,33 +49,26 @@ func (p trendView) ChangeChart(c *history.Change) *trendChart {
 		}
 	}
 	if at > 0 {
-		chart.Levels = fmt.Sprintf("M%g %gH%gV%gH%g", scale.x(from), scale.y(c.Before), scale.x(at), scale.y(c.After), scale.x(to))
+		plot.Lines = append(plot.Lines, document.Line{Points: []document.Point{{X: from, Y: c.Before}, {X: at, Y: c.Before}, {X: at, Y: c.After}, {X: to, Y: c.After}}})
 	}
-	return chart
+	return plot
 }
 
-// drawSeries draws the line and the axes of a series. The axis of values also covers the given levels.
-func drawSeries(s *history.Series, levels ...float64) (*trendChart, chartScale) {
-	for _, p := range s.Points {
+// plotRuns returns the line and the axes of a series, with evenly spaced runs. The axis of values also covers the given levels.
+func plotRuns(s *history.Series, levels ...float64) document.Plot {
+	var line document.Line
+	for i, p := range s.Points {
 		levels = append(levels, p.Value)
+		line.Points = append(line.Points, document.Point{X: float64(i), Y: p.Value})
 	}
 	ticks := roundTicks(slices.Min(levels), slices.Max(levels))
-	scale := chartScale{len(s.Points), ticks[0], ticks[len(ticks)-1]}
-	first, last := s.Points[0], s.Points[len(s.Points)-1]
-	chart := &trendChart{Dates: dateTicks(s.Points, scale), Description: fmt.Sprintf("From %v on %s to %v on %s",
-		formatNumber(first.Value, s.Unit), first.Time.Format(time.DateOnly), formatNumber(last.Value, s.Unit), last.Time.Format(time.DateOnly))}
+	values := document.Axis{From: ticks[0], To: ticks[len(ticks)-1]}
 	for _, v := range ticks {
-		chart.Values = append(chart.Values, axisTick{At: scale.y(v), Label: NumberOf(v, s.Unit).String()})
+		values.Ticks = append(values.Ticks, document.Tick{At: v, Label: NumberOf(v, s.Unit).String()})
 	}
-	points := make([]string, len(s.Points))
-	for i, p := range s.Points {
-		points[i] = fmt.Sprintf("%g,%g", scale.x(float64(i)), scale.y(p.Value))
-	}
-	if len(points) == 1 {
-		points = append(points, points[0]) // a line of no length shows as a dot
-	}
-	chart.Points = strings.Join(points, " ")
-	return chart, scale
+	first, last := s.Points[0], s.Points[len(s.Points)-1]
+	return document.Plot{X: dateAxis(s.Points), Y: values, Lines: []document.Line{line}, Description: fmt.Sprintf("From %v on %s to %v on %s",
+		formatNumber(first.Value, s.Unit), first.Time.Format(time.DateOnly), formatNumber(last.Value, s.Unit), last.Time.Format(time.DateOnly))}
 }
 
 // roundTicks returns three to five multiples of a round step that enclose a range. The axis spans at least 5 % of the
@@ -120,22 +91,20 @@ func roundTicks(low, high float64) []float64 {
 	return ticks
 }
 
-// dateTicks labels the first, the middle and the last run with their dates, and with their times if the dates are equal.
-func dateTicks(points []history.Point, scale chartScale) (ticks []axisTick) {
+// dateAxis labels the first, the middle and the last run with their dates, and with their times if the dates are equal.
+func dateAxis(points []history.Point) document.Axis {
 	last := len(points) - 1
 	layout := time.DateOnly
 	if last > 0 && points[0].Time.Format(layout) == points[last].Time.Format(layout) {
 		layout += " 15:04"
 	}
-	add := func(i int, anchor string) {
-		ticks = append(ticks, axisTick{scale.x(float64(i)), points[i].Time.Format(layout), anchor})
-	}
-	add(0, "start")
+	runs := []int{0, last}
 	if last > 3 && layout == time.DateOnly { // three labels with times would overlap
-		add(last/2, "middle")
+		runs = append(runs, last/2)
 	}
-	if last > 0 {
-		add(last, "end")
+	axis := document.Axis{To: float64(last)}
+	for _, i := range slices.Compact(runs) {
+		axis.Ticks = append(axis.Ticks, document.Tick{At: float64(i), Label: points[i].Time.Format(layout)})
 	}
-	return ticks
+	return axis
 }
