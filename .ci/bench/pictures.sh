@@ -15,10 +15,10 @@ picture() {
 
 # pictures_of_report PAGE takes the first screen of validate's report, and the flame graph of one row.
 pictures_of_report() {
-	picture report "$1" 1200 700 '.top, .notices, main > section:not(.verdict, .overview) { display: none }'
-	sed -E 's|<details id="time[0-9]+"(><summary><span class="what">transactions<)|<details class="chosen" open\1|' "$1" >"$out/flame.html"
+	picture report "$1" 1200 700 '.top, main > :not(.verdict, .grid) { display: none }'
+	sed -E 's|<details(><summary><span class="what">transactions<)|<details class="chosen" open\1|' "$1" >"$out/flame.html"
 	grep -q 'class="chosen"' "$out/flame.html"
-	picture flame "$out/flame.html" 1100 980 '.top, main > :not(.overview), .scaling, .accounts > details:not(.chosen) { display: none } .overview { display: block }'
+	picture flame "$out/flame.html" 1100 980 '.top, main > :not(.grid), .static, .breakdown > details:not(.chosen) { display: none }'
 }
 
 # printed copies its input as comments, which the method Printed gives to a template.
@@ -66,7 +66,7 @@ measure_trend() (
 	grep '^1 regression ' "$out/trend.out" >&2
 	"$out/benchgate" trend report --store "$store" -o "$out/trend.html" >&2
 	stamp && printed <"$out/trend.out"
-	picture trend "$out/trend.html" 1100 480 '.top, #series { display: none }'
+	picture trend "$out/trend.html" 1100 560 '.top, #series { display: none }'
 	grep -h ^Benchmark "$results"/*.txt
 )
 

@@ -3,16 +3,15 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"html/template"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/google/pprof/profile"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/explain/accounting"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/internal/present/flamegraph"
 )
 
@@ -34,7 +33,7 @@ type timeAccount struct {
 	// Samples are those of the CPU profile. Each is 10 ms, so a short run has few.
 	Samples int `json:"profile_samples,omitempty"`
 
-	flameGraph template.HTML
+	flameGraph []byte
 }
 
 // AddAccount adds where the time of a case went, unless the account is empty or the report has enough of them. cpu is its CPU profile, and may
@@ -50,7 +49,7 @@ func (m *Model) AddAccount(name, caseID string, a *accounting.Account, cpu *prof
 	}
 	if cpu != nil {
 		number := func(v float64, unit string) string { return formatNumber(v, unit).String() }
-		t.flameGraph = template.HTML(flamegraph.Single(cpu, "Flame graph of "+name, module, number)) // it escapes all names
+		t.flameGraph = []byte(flamegraph.Single(cpu, "Flame graph of "+name, module, number))
 		if sum := accounting.Summarize(cpu); sum != nil {
 			t.Functions, t.Samples = sum.Top, int(sum.Samples)
 		}
@@ -105,15 +104,6 @@ func (t timeAccount) bySize() []accounting.Segment {
 	return list
 }
 
-// describeStates lists the states, such as "log sync 80 % (node 2), running 20 % (nodes 1 and 2)".
-func (t timeAccount) describeStates() string {
-	var list []string
-	for _, s := range t.bySize() {
-		list = append(list, describeSegment(s))
-	}
-	return strings.Join(list, ", ")
-}
-
 func describeSegment(s accounting.Segment) string {
 	text := s.Title + " " + accounting.Percent(s.Share)
 	if s.Cause != "" {
@@ -122,30 +112,58 @@ func describeSegment(s accounting.Segment) string {
 	return text
 }
 
-// shownStates returns the states that are visible in any account, for their legend.
-func (m *Model) shownStates() []accounting.State {
-	return slices.DeleteFunc(slices.Clone(accounting.States), func(state accounting.State) bool {
-		return !slices.ContainsFunc(m.Accounts, func(t timeAccount) bool {
-			return slices.ContainsFunc(t.bySize(), func(s accounting.Segment) bool { return s.State == state })
-		})
-	})
+// breakdown has a row for each account, and a legend of the states that are visible in any.
+func (m *Model) breakdown() document.Breakdown {
+	b := document.Breakdown{Title: "Where the time went", Hint: "Open a row for its functions and flame graph."}
+	isVisible := map[accounting.State]bool{}
+	for _, t := range m.Accounts {
+		b.Rows = append(b.Rows, t.row())
+		for _, s := range t.bySize() {
+			isVisible[s.State] = true
+		}
+	}
+	for _, state := range accounting.States {
+		if isVisible[state] {
+			b.Legend = append(b.Legend, document.Segment{State: string(state), Text: state.Title()})
+		}
+	}
+	return b
 }
 
-// markdownFunctions is the number of functions that a row of the Markdown names.
-const markdownFunctions = 3
+// maxNamedFunctions is the number of functions in the sentence on an account. Only the page has the others.
+const maxNamedFunctions = 3
 
-func (m *Model) markdownAccounts(s *strings.Builder) {
-	if len(m.Accounts) == 0 {
-		return
+func (t timeAccount) row() document.BreakdownRow {
+	row := document.BreakdownRow{Name: t.Name, Mean: formatNanoseconds(t.Mean).cell().Text, Cause: document.Say(t.Bottleneck)}
+	for _, s := range t.States {
+		row.Segments = append(row.Segments, document.Segment{State: string(s.State), Text: describeSegment(s), Share: s.Share})
 	}
-	s.WriteString("### Where the time went\n\n| | mean | states | bottleneck | most CPU time |\n|---|--:|---|---|---|\n")
-	for _, t := range m.Accounts {
-		var functions []string
-		for _, f := range t.Functions[:min(len(t.Functions), markdownFunctions)] {
-			functions = append(functions, textfmt.MarkdownCell(f.Name)+" "+accounting.Percent(f.Share))
+	states := &document.Table{Columns: append(document.Left("Time of an operation", "caused by"), document.Right("share")...)}
+	for _, s := range t.bySize() {
+		row.Largest = cmp.Or(row.Largest, describeSegment(s))
+		row.States = joinKnown(", ", row.States, describeSegment(s))
+		states.Add(document.Cells(s.Title, s.Cause, accounting.Percent(s.Share))...)
+	}
+	if t.Statement != "" {
+		row.Cause = slices.Concat(row.Cause, document.Say(" The statement with most of that time is "), document.Named(t.Statement), document.Say("."))
+	}
+	functions := &document.Table{Columns: append(document.Left("Functions with the most CPU time, including the libraries that they call"), document.Right("share")...)}
+	separator := " Most CPU time: "
+	for i, f := range t.Functions {
+		functions.Add(document.Cells(f.Name, accounting.Percent(f.Share))...)
+		if i < maxNamedFunctions {
+			row.Cause = slices.Concat(row.Cause, document.Say(separator), document.Named(f.Name), document.Say(" "+accounting.Percent(f.Share)))
+			separator = ", "
 		}
-		fmt.Fprintf(s, "| %s | %v | %s | %s | %s |\n", textfmt.EscapeMarkdown(t.Name), formatNanoseconds(t.Mean), textfmt.EscapeMarkdown(t.describeStates()),
-			textfmt.EscapeMarkdown(t.Bottleneck), cmp.Or(strings.Join(functions, ", "), "–"))
 	}
-	s.WriteByte('\n')
+	row.Details = []document.Block{document.Grid{states, functions}}
+	if len(t.flameGraph) > 0 {
+		about := "Flame graph of " + textfmt.Plural(t.Samples, "sample") + ". Width is CPU time, and callers are above their callees. " +
+			"Blue is this project, pale blue other modules, and grey Go itself. The narrowest frames are left out."
+		row.Details = append(row.Details, document.Toned(document.Soft, about), document.FlameGraph{Name: t.Name, SVG: t.flameGraph})
+	}
+	if t.Case != "" {
+		row.Details = append(row.Details, linkTo(t.Case, "All numbers of this case"))
+	}
+	return row
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/harness/artifact"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/explain/advice"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
@@ -20,15 +19,6 @@ type Bottleneck struct {
 	advice.Rule
 	Cases []Advised `json:"cases"` // the largest gain first
 }
-
-// maxAdvised is the number of cases of a rule that the page and the Markdown show.
-const maxAdvised = 4
-
-// Shown returns the cases that the report lists.
-func (b *Bottleneck) Shown() []Advised { return b.Cases[:min(len(b.Cases), maxAdvised)] }
-
-// More returns the number of cases that are not listed.
-func (b *Bottleneck) More() int { return len(b.Cases) - len(b.Shown()) }
 
 // An Advised is the advice of a rule for one case.
 type Advised struct {
@@ -59,8 +49,7 @@ type Path struct {
 	Charts   []Chart       `json:"charts,omitempty"`
 	Profiles []Profile     `json:"profiles,omitempty"`
 	// Missing is the command that records the missing data.
-	Missing  string    `json:"missing,omitempty"`
-	evidence *Evidence // of the case
+	Missing string `json:"missing,omitempty"`
 }
 
 // A Chart is a link to a panel of a case.
@@ -180,8 +169,8 @@ func (b *builder) addEvidence(c *advice.Case, r row) error {
 // to the command that records them.
 func (b *builder) pathOf(p advice.Path, r row) Path {
 	out := Path{Question: p.Question, Case: r.id, Name: r.Name, Facts: p.Facts, Steps: p.Steps}
-	if out.evidence = b.evidenceOf(r); out.evidence != nil {
-		for i, panel := range out.evidence.Series {
+	if e := b.model.evidenceOf(r.id); e != nil {
+		for i, panel := range e.Series {
 			if slices.Contains(p.Charts, panel.Title) {
 				out.Charts = append(out.Charts, Chart{i, panel.Title})
 			}
@@ -205,43 +194,14 @@ func (b *builder) pathOf(p advice.Path, r row) Path {
 	return out
 }
 
-// evidenceOf returns the Evidence of the report's case for a row, nil if it has none.
-func (b *builder) evidenceOf(r row) *Evidence {
-	for _, c := range b.benchmarkOf(r).Cases {
-		if c.ID == r.id {
-			return c.Evidence
+// evidenceOf returns the Evidence of the case with an ID, nil if it has none.
+func (m *Model) evidenceOf(id string) *Evidence {
+	for _, f := range m.Floors {
+		for _, x := range f.Benchmarks {
+			if i := slices.IndexFunc(x.Cases, func(c Case) bool { return c.ID == id }); i >= 0 {
+				return x.Cases[i].Evidence
+			}
 		}
 	}
 	return nil
-}
-
-// factNumber formats the value of a fact.
-func factNumber(f advice.Fact) Number {
-	if f.Unit == "1" {
-		return Number{threeDigits(f.Value), ""}
-	}
-	return formatNumber(f.Value, f.Unit)
-}
-
-// blocks are the characters of a sparkline, the lowest first.
-var blocks = []rune("▁▂▃▄▅▆▇█")
-
-// sparkline draws values over time as a line of text, for reports without charts.
-func sparkline(values artifact.Floats) string {
-	const most = 40
-	var s strings.Builder
-	group := (len(values) + most - 1) / most
-	highest := mergeIntervals(values, artifact.Gauge)
-	for part := range slices.Chunk(values, max(group, 1)) {
-		v := mergeIntervals(part, artifact.Gauge)
-		switch {
-		case v != v:
-			s.WriteByte(' ')
-		case highest <= 0:
-			s.WriteRune(blocks[0])
-		default:
-			s.WriteRune(blocks[int(min(max(v, 0)/highest, 1)*float64(len(blocks)-1)+0.5)])
-		}
-	}
-	return s.String()
 }

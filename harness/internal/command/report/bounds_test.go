@@ -51,7 +51,7 @@ func TestSizesAreBounded(t *testing.T) {
 	page, summary := written(t, m.WriteHTML), written(t, m.WriteMarkdown)
 	require.Less(t, len(page), 10<<20)
 	require.Less(t, len(summary), 1<<20)
-	require.Contains(t, page, fmt.Sprintf("This page shows %d cases; %d more are only in the JSON report.", MaxCases, cases-MaxCases))
+	require.Contains(t, page, fmt.Sprintf("The tables stop after %d cases; %d more are only in the JSON report.", MaxCases, cases-MaxCases))
 	require.Contains(t, summary, fmt.Sprintf("%d more are only in the JSON report.", cases-MaxCases))
 	require.Equal(t, MaxCharts, strings.Count(page, "data-kind=\"heat\""))
 	require.Contains(t, page, fmt.Sprintf("At most %d cases get charts", MaxCharts))
@@ -73,7 +73,7 @@ func TestMarkdownIsBounded(t *testing.T) {
 	require.Less(t, len(summary), 1<<20)
 	require.Contains(t, summary, fmt.Sprintf("- and %d more\n", 1500-maxNotices))
 	require.Regexp(t, `\n\d+ more\.\n`, summary, "baselines")
-	require.Regexp(t, `\d+ tables left out here`, summary)
+	require.Regexp(t, `\d+ parts left out here`, summary)
 	require.Contains(t, summary, "### Machine", "what comes last is not cut off")
 }
 

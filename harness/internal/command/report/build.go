@@ -49,7 +49,7 @@ func Build(in Input) (*Model, error) {
 		}
 	}
 	// Advice needs the measurements of the harness, and compares each case with all others.
-	if !m.Plain() && m.Cases <= MaxCases {
+	if !m.isPlain() && m.Cases <= MaxCases {
 		if err := b.addAdvice(rows, chosen); err != nil {
 			return nil, fmt.Errorf("report: %w", err)
 		}
@@ -144,7 +144,7 @@ func (b *builder) judge() {
 		b.model.Verdict = loadVerdict(b.in.Set.Samples)
 		return
 	}
-	if b.model.Plain() && len(b.in.Entries) == 0 {
+	if b.model.isPlain() && len(b.in.Entries) == 0 {
 		b.model.Verdict = Verdict{State: StateNone, Sentence: textfmt.Plural(b.model.Cases, "benchmark") + ", each by itself.",
 			Detail: "Pass an old and a new file to see the changes."}
 		return

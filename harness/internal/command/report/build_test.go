@@ -117,8 +117,8 @@ func TestNoIntervalFromFewSamples(t *testing.T) {
 // A number that only some of the samples state says so.
 func TestFewSamplesGetANotice(t *testing.T) {
 	m := build(t, fixture(t))
-	require.Contains(t, written(t, m.WriteMarkdown), " | 8.80\u202fms (n = 1) | ")
-	require.Contains(t, written(t, m.WriteHTML), "8.80 <i>ms</i><small>n = 1</small>")
+	require.Contains(t, written(t, m.WriteMarkdown), " | 8.80\u202fms<br>n = 1 | ")
+	require.Contains(t, written(t, m.WriteHTML), "8.80<span class=\"none\">\u202fms</span><small>n = 1</small>")
 }
 
 // Of two units for the same quantity, the table shows the more precise one.
@@ -218,7 +218,7 @@ func TestAdvice(t *testing.T) {
 	require.Equal(t, "sync", a.Rule)
 	require.Equal(t, caseOf(t, m, a.Name).ID, a.Case)
 	a.Outcome = &Outcome{Pairs: 3, From: 380, To: 590, Verdict: "as expected"}
-	require.Regexp(t, `measured: 380./s → <b>590./s</b>, 3 pairs. as expected`, written(t, m.WriteHTML))
+	require.Regexp(t, `; measured 380./s → 590./s in 3 pairs: as expected`, written(t, m.WriteHTML))
 	require.Regexp(t, `; measured 380./s → 590./s in 3 pairs: as expected`, written(t, m.WriteMarkdown))
 	m = build(t, fixture(t))
 	require.Empty(t, m.Advice, "only an account shows a wait")

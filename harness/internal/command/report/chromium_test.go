@@ -17,6 +17,7 @@ type pageCheck struct {
 	Opened   bool    `json:"opened"`  // a case, by its link
 	Taken    bool    `json:"taken"`   // a command, by its button
 	Printed  bool    `json:"printed"` // all folds, and closed them afterwards
+	Zoomed   bool    `json:"zoomed"`  // into a frame of the flame graph
 	Drawn    int     `json:"drawn"`
 	Tables   []int   `json:"tables"` // rows of the table beside each chart
 	First    looks   `json:"first"`
@@ -87,6 +88,7 @@ func TestPageInChromium(t *testing.T) {
 				require.True(t, s.Opened, "a link opens no case")
 				require.True(t, s.Taken, "a button copies no command")
 				require.True(t, s.Printed, "folded tables are not printed, or stay open")
+				require.True(t, s.Zoomed, "a click does not zoom the flame graph")
 				require.Equal(t, 7, s.Drawn)
 				require.Len(t, s.First.Charts, 7, "one beside the advice, percentiles of both, percentiles, heat map and three series")
 				require.Len(t, s.Tables, 7)

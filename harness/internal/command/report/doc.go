@@ -2,8 +2,8 @@
 // Markdown for the summary of a CI job, and as JSON.
 //
 // Build collects the information about a set of benchmark lines in a Model: the verdicts of package baseline, the
-// samples of package results, and the distributions and time series of the artifacts, if there are any. The three
-// writers only format a Model, so they always agree.
+// samples of package results, and the distributions and time series of the artifacts, if there are any. The JSON is that
+// Model. The page and the Markdown render one document.Document of it, so they always agree. A TrendPage does the same for a history.
 //
 // # Guarantees
 //

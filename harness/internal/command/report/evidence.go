@@ -168,7 +168,7 @@ func (b *builder) medianSample(r row) (best *results.Sample, ordinal int) {
 func (b *builder) evidenceText(chosen int) string {
 	samples := len(b.in.Set.Samples)
 	switch {
-	case b.in.Artifacts == nil && b.model.Plain():
+	case b.in.Artifacts == nil && b.model.isPlain():
 		return "" // there can be none
 	case b.in.Artifacts == nil:
 		return "No artifacts were given, so there are no charts over time; " + program.Line() + " run --artifacts keeps them."

@@ -65,24 +65,16 @@ func TestFormsAgree(t *testing.T) {
 	numbers := 0
 	for _, f := range m.Floors {
 		for i := range f.Benchmarks {
-			for _, g := range grids(&f.Benchmarks[i]) {
-				for _, r := range g.Rows {
-					cells, line := r.Case.Label, "| "+r.Case.Label
-					if r.Case.Invalid != "" {
-						cells, line = cells+" "+r.Case.Invalid, line+" ("+r.Case.Invalid+")"
-					}
-					if g.Axis != "" && g.RangeAt == 0 {
-						continue // the glyph stands between
-					}
-					for k, c := range r.Cells {
-						if g.Axis != "" && k == g.RangeAt {
-							break
+			for _, table := range tablesOf(&f.Benchmarks[i]) {
+				for _, row := range table.Rows {
+					cells, line := "", "|"
+					for k, c := range row {
+						if table.Columns[k].IsPageOnly {
+							cells = joinKnown(" ", cells, c.Text.String())
+							continue
 						}
-						text := strings.TrimSpace(c.Digits + " " + c.Unit + " " + c.Few)
-						if text == "" {
-							text = "–"
-						}
-						cells, line = cells+" "+text, line+" | "+text
+						text := strings.ReplaceAll(c.Text.String(), "\u202f", " ")
+						cells, line = joinKnown(" ", cells, text, c.Note), line+" "+joinKnown("<br>", text, c.Note)+" |"
 						numbers++
 					}
 					require.Contains(t, page, cells)
@@ -93,8 +85,8 @@ func TestFormsAgree(t *testing.T) {
 	}
 	require.Greater(t, numbers, 10)
 	for _, e := range m.Baselines {
-		require.Contains(t, page, verdictSign(string(e.Verdict))+" "+string(e.Verdict)+" "+e.Baseline)
-		require.Contains(t, summary, "| "+verdictSign(string(e.Verdict))+" "+string(e.Verdict)+" | "+e.Baseline)
+		require.Contains(t, page, string(e.Verdict)+" "+e.Baseline)
+		require.Contains(t, summary, " "+string(e.Verdict)+" | "+e.Baseline)
 	}
 }
 
@@ -102,6 +94,7 @@ func TestFormsAgree(t *testing.T) {
 func TestPageLoadsNothing(t *testing.T) {
 	page := written(t, build(t, fixture(t)).WriteHTML)
 	require.Contains(t, page, `default-src 'none'`)
+	page = strings.Replace(page, `<link rel="icon" href="data:,">`, "", 1) // it keeps a browser from asking for an icon
 	for _, m := range regexp.MustCompile(`(?i)<(?:link|img|script|iframe|object|embed)\b[^>]*?(?:src|href)\s*=[^>]*>|@import|url\(\s*["']?[a-z]+:`).FindAllString(page, -1) {
 		require.Fail(t, "the page loads something", m)
 	}

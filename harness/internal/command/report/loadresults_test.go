@@ -23,7 +23,7 @@ func TestLoadIsOneTest(t *testing.T) {
 		name+"/fault=crash 1 0.1 errors/op 2e9 pause-ns\n"+name+"/fault=crash/window=during 1 20 ops/s\n")
 	require.Equal(t, "Load test of bank, with 1 kind of fault.", m.Verdict.Sentence)
 	var rows []int
-	for _, g := range grids(&m.subsystemTables()[0].Benchmarks[0]) {
+	for _, g := range tablesOf(&m.subsystemTables()[0].Benchmarks[0]) {
 		rows = append(rows, len(g.Rows))
 	}
 	require.Equal(t, []int{2, 2, 1}, rows, "throughput, cost and the rest have only the cases that report them")
@@ -36,7 +36,7 @@ func TestManyUnitsGetSeveralTables(t *testing.T) {
 		line += fmt.Sprintf(" %d unit%d", 700+i, i)
 	}
 	m := modelOfText(t, line+"\n")
-	list := grids(&m.subsystemTables()[0].Benchmarks[0])
+	list := tablesOf(&m.subsystemTables()[0].Benchmarks[0])
 	require.Len(t, list, 3)
 	for i := range 2*maxTableUnits + 1 {
 		require.Contains(t, written(t, m.WriteMarkdown), fmt.Sprint(700+i))

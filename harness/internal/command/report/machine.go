@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/artifact"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 )
 
 // addMachineFacts adds a description of the machines from the artifacts.
@@ -106,4 +108,32 @@ func valueRange(list []artifact.Environment, unit string, of func(artifact.Envir
 		return formatNumber(low, unit).String()
 	}
 	return formatNumber(low, unit).String() + " to " + formatNumber(high, unit).String()
+}
+
+// describe returns a machine in one line, without unknown facts.
+func (m Machine) describe() string {
+	line := joinKnown(", ", strings.TrimSpace(m.CPU), strings.Trim(m.OS+"/"+m.Arch, "/"))
+	if m.FileSystem != "" {
+		line = joinKnown(", ", line, "data on "+m.FileSystem)
+	}
+	return cmp.Or(line, "an unknown machine")
+}
+
+func (m *Model) machineSection() document.Section {
+	var blocks []document.Block
+	for i, machine := range m.Machines {
+		title := machine.describe()
+		if len(m.Machines) > 1 {
+			title = fmt.Sprintf("Machine %d: %s", i+1, title)
+		}
+		facts := document.Fields{{Label: "Samples", Value: document.Sayf("%d", machine.Samples)}}
+		for _, f := range machine.Facts {
+			facts = append(facts, document.Field{Label: f.Name, Value: document.Say(f.Value)})
+		}
+		blocks = append(blocks, document.Fold{Summary: document.Say(title), Blocks: []document.Block{facts}})
+	}
+	method := document.Sayf("Each number, including the maximum latency, is the median of its samples, with a 95 %% confidence interval. The tables have %s from %s. "+
+		"Time is compared between interleaved runs of two versions on one machine; the figures here describe this one.", textfmt.Plural(m.Cases, "row"), strings.Join(m.Sources, ", "))
+	blocks = append(blocks, document.Fold{Summary: document.Say("Method"), Blocks: []document.Block{method}, IsPageOnly: true}, document.Say(joinKnown(" ", m.Noise, m.Evidence)))
+	return document.Section{Title: "Machine", ID: "machine", Blocks: blocks}
 }

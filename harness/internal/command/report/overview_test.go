@@ -54,8 +54,8 @@ func TestScalingPrefersProcessesToTheModel(t *testing.T) {
 		m := build(t, fromText(t, text+"\n"))
 		require.Equal(t, c.want, curvesOf(m.Scaling[0]))
 		page := written(t, m.WriteHTML)
-		require.Equal(t, len(m.Scaling), strings.Count(page, `<figure class="scaling">`))
-		require.Equal(t, 1, strings.Count(page, `Scaling <span class="model">`))
+		require.Equal(t, len(m.Scaling), strings.Count(page, `<figcaption>Scaling (`))
+		require.Equal(t, 1, strings.Count(page, `<figcaption>Scaling (model)`))
 		require.Contains(t, written(t, m.WriteMarkdown), "### Scaling (model)")
 	}
 }
@@ -142,9 +142,9 @@ func TestFoldsOfBaselines(t *testing.T) {
 		for verdict, n := range map[verdict.Limit]int{verdict.Pass: c.passes, verdict.Miss: c.misses, verdict.Missing: c.missing} {
 			m.Baselines = append(m.Baselines, slices.Repeat([]Expectation{{Statement: baseline.Statement{Verdict: verdict}}}, n)...)
 		}
-		f := foldsOf(m)
-		require.Len(t, f.Listed, c.listed)
-		require.False(t, slices.ContainsFunc(slices.Concat(f.Passed, f.Unmeasured), func(e Expectation) bool { return e.Verdict == verdict.Miss }))
-		require.Equal(t, len(m.Baselines), strings.Count(written(t, m.WriteHTML), `<td class="v v-`))
+		listed, passed, unmeasured := m.splitBaselines()
+		require.Len(t, listed, c.listed)
+		require.False(t, slices.ContainsFunc(slices.Concat(passed, unmeasured), func(e Expectation) bool { return e.Verdict == verdict.Miss }))
+		require.Equal(t, len(m.Baselines), strings.Count(written(t, m.WriteHTML), `data-name="measured"`))
 	}
 }

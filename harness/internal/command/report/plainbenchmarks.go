@@ -4,16 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
-
-	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 )
 
-// Plain reports whether the results are from benchmarks that do not use this harness. They have no mode and no
+// isPlain reports whether the results are from benchmarks that do not use this harness. They have no mode and no
 // baselines, and usually one or two units.
-func (m *Model) Plain() bool { return len(m.Modes) == 0 }
+func (m *Model) isPlain() bool { return len(m.Modes) == 0 }
 
-// Project returns the name of the measured project.
-func (m *Model) Project() string {
+// project returns the name of the measured project.
+func (m *Model) project() string {
 	var packages []string
 	for _, f := range m.Floors {
 		for _, x := range f.Benchmarks {
@@ -45,31 +43,10 @@ func Project(packages []string) string {
 	return cmp.Or(name, "Benchmarks")
 }
 
-// facts returns the facts of the report's headline: the modes, and the numbers of rows and samples. It does not count
-// cases: validate counts those that it runs, and one of them can have a row for each kind of operation.
-func (m *Model) facts() []string {
-	var list []string
-	if !m.Plain() {
-		list = append(list, strings.Join(m.Modes, ", ")+" mode")
-	}
-	return append(list, textfmt.Plural(m.Cases, "row"), textfmt.Plural(m.Samples, "sample"))
-}
-
-// Where describes a machine in one line, without unknown facts.
-func (m Machine) Where() string {
-	var list []string
-	for _, one := range []struct{ before, text string }{{"", strings.TrimSpace(m.CPU)}, {"", strings.Trim(m.OS+"/"+m.Arch, "/")}, {"data on ", m.FileSystem}} {
-		if one.text != "" {
-			list = append(list, one.before+one.text)
-		}
-	}
-	return cmp.Or(strings.Join(list, ", "), "an unknown machine")
-}
-
 // subsystemTables returns the subsystems as the page and the Markdown show them. Benchmarks without the harness share a
 // table for each package, as a table of their own would have a single line.
 func (m *Model) subsystemTables() []Subsystem {
-	if !m.Plain() || m.load {
+	if !m.isPlain() || m.load {
 		return m.Floors
 	}
 	var list []Subsystem
@@ -90,33 +67,6 @@ func (m *Model) subsystemTables() []Subsystem {
 		}
 		f.Benchmarks = []Benchmark{all}
 		list = append(list, f)
-	}
-	return list
-}
-
-// packageGrids returns the tables of a package whose benchmarks do not use the harness. They have no bars, because
-// the benchmarks are not comparable.
-func packageGrids(x *Benchmark) []grid {
-	var units []string
-	seen := map[string]bool{}
-	for i := range x.Cases {
-		for _, q := range x.Cases[i].Quantities {
-			if !seen[q.Unit] {
-				seen[q.Unit] = true
-				units = append(units, q.Unit)
-			}
-		}
-	}
-	list := splitGrids(x, "", units, true)
-	for _, g := range list {
-		for _, r := range g.Rows {
-			for i := range r.Cells {
-				r.Cells[i].Bar = 0
-				if q, ok := r.Case.Get(g.Columns[i].Unit); ok {
-					r.Cells[i].Number = NumberOf(q.Median, q.Unit)
-				}
-			}
-		}
 	}
 	return list
 }

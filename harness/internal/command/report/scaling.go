@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/internal/read/benchtext"
 )
 
@@ -148,42 +149,8 @@ func (s scalingStudy) kind() string {
 	return "measured"
 }
 
-// The geometry of a chart of scaling, in the units of its view box.
-const (
-	scalingLeft, scalingRight = 38.0, 408.0
-	scalingTop, scalingBottom = 10.0, 206.0
-)
-
-// A scalingChart is a study as the page draws it, without scripts: the capacity in nodes over the number of nodes.
-type scalingChart struct {
-	scalingStudy
-	Kind           string
-	XTicks, YTicks []scalingTick
-	Ideal          string // the points of a polyline
-	Lines          []scalingLine
-}
-
-type scalingTick struct {
-	At    string
-	Value int
-}
-
-type scalingLine struct {
-	Name, Path, Dashes string
-	Colour             int
-	Dots               []scalingDot
-	Last               scalingDot
-}
-
-type scalingDot struct {
-	scalingPoint
-	X, Y, Percent string
-}
-
-// lineDashes are those of charts.js.
-var lineDashes = [maxOverlay]string{"none", "7 3", "2 3", "10 3 2 3", "4 2", "12 3 2 3 2 3"}
-
-func (s scalingStudy) chart() *scalingChart {
+// plot draws the capacity in nodes over the number of nodes.
+func (s scalingStudy) plot() document.Plot {
 	var sizes []int
 	highest := 0.0
 	for _, c := range s.Curves {
@@ -194,55 +161,36 @@ func (s scalingStudy) chart() *scalingChart {
 	slices.Sort(sizes)
 	sizes = slices.Compact(sizes)
 	largest := float64(sizes[len(sizes)-1])
-	x := func(nodes float64) string {
-		return fmt.Sprintf("%.1f", scalingLeft+(scalingRight-scalingLeft)*nodes/largest)
+	plot := document.Plot{
+		Title: "Scaling (" + s.kind() + ")", Note: s.Method, IsTall: true,
+		Description: "Capacity by the number of nodes, against linear scaling. The same numbers are in the table below the chart.",
+		X:           document.Axis{Title: "nodes", To: largest}, Y: document.Axis{Title: "capacity: nodes × efficiency", To: highest},
+		Lines: []document.Line{{Name: "linear ideal", IsReference: true, Points: []document.Point{{}, {X: largest, Y: largest}}}},
+		Table: &document.Table{Columns: document.Left("efficiency")},
 	}
-	y := func(nodes float64) string {
-		return fmt.Sprintf("%.1f", scalingBottom-(scalingBottom-scalingTop)*nodes/highest)
-	}
-
-	chart := &scalingChart{scalingStudy: s, Kind: s.kind(), Ideal: x(0) + "," + y(0) + " " + x(largest) + "," + y(largest)}
 	for _, n := range sizes {
-		if last := len(chart.XTicks) - 1; last < 0 || float64(n-chart.XTicks[last].Value) >= largest/26 { // or their labels would touch
-			chart.XTicks = append(chart.XTicks, scalingTick{x(float64(n)), n})
+		plot.Table.Columns = append(plot.Table.Columns, document.Right(textfmt.Plural(n, "node"))...)
+		if ticks := plot.X.Ticks; len(ticks) == 0 || float64(n)-ticks[len(ticks)-1].At >= largest/26 { // or their labels would touch
+			plot.X.Ticks = append(ticks, document.Tick{At: float64(n), Label: strconv.Itoa(n)})
 		}
 	}
 	decade := math.Pow(10, math.Floor(math.Log10(max(highest/6, 1))))
 	steps := []float64{decade, 2 * decade, 5 * decade, 10 * decade}
 	step := steps[slices.IndexFunc(steps, func(step float64) bool { return 6*step >= highest })]
 	for v := 0.0; v <= highest; v += step {
-		chart.YTicks = append(chart.YTicks, scalingTick{y(v), int(v)})
+		plot.Y.Ticks = append(plot.Y.Ticks, document.Tick{At: v, Label: fmt.Sprintf("%.0f", v)})
 	}
-	for i, c := range s.Curves {
-		line := scalingLine{Name: c.Name, Colour: i % maxOverlay, Dashes: lineDashes[i%maxOverlay]}
+	for _, c := range s.Curves {
+		var line document.Line
+		row := append(document.Cells(c.Name), slices.Repeat([]document.Cell{absent}, len(sizes))...)
 		for _, p := range c.Points {
-			line.Last = scalingDot{p, x(float64(p.Nodes)), y(float64(p.Nodes) * p.Efficiency), fmt.Sprintf("%.0f\u202f%%", 100*p.Efficiency)}
-			line.Dots = append(line.Dots, line.Last)
-			line.Path += line.Last.X + "," + line.Last.Y + " "
+			percent := fmt.Sprintf("%.0f\u202f%%", 100*p.Efficiency)
+			line.Name = fmt.Sprintf("%s: %s at %d", c.Name, percent, p.Nodes) // the legend keeps the largest size
+			line.Points = append(line.Points, document.Point{X: float64(p.Nodes), Y: float64(p.Nodes) * p.Efficiency, Tooltip: line.Name + " nodes"})
+			row[1+slices.Index(sizes, p.Nodes)] = document.Cell{Text: linkTo(p.Case, percent)}
 		}
-		chart.Lines = append(chart.Lines, line)
+		plot.Lines = append(plot.Lines, line)
+		plot.Table.Add(row...)
 	}
-	return chart
-}
-
-// laterChartOf returns the chart of a benchmark's study, nil if it has none or the first screen shows it.
-func (m *Model) laterChartOf(x Benchmark) *scalingChart {
-	if i := slices.IndexFunc(m.Scaling, func(s scalingStudy) bool { return s.Benchmark == x.Name }); i > 0 {
-		return m.Scaling[i].chart()
-	}
-	return nil
-}
-
-func (m *Model) markdownScaling(s *strings.Builder) {
-	for _, study := range m.Scaling {
-		fmt.Fprintf(s, "### Scaling (%s)\n\n%s\n\n", study.kind(), study.Method)
-		for _, line := range study.chart().Lines {
-			var points []string
-			for _, d := range line.Dots {
-				points = append(points, fmt.Sprintf("%s at %s", d.Percent, textfmt.Plural(d.Nodes, "node")))
-			}
-			fmt.Fprintf(s, "- %s: %s\n", textfmt.EscapeMarkdown(line.Name), strings.Join(points, ", "))
-		}
-		s.WriteByte('\n')
-	}
+	return plot
 }

@@ -12,6 +12,11 @@ import (
 // module is the module of packages without a full path.
 const module = "github.com/phantomdb/phantomdb"
 
+// shortPackage returns the package path without the module.
+func shortPackage(pkg string) string {
+	return strings.TrimPrefix(strings.TrimPrefix(pkg, module+"/"), module)
+}
+
 // benchmarkOf returns the benchmark of a row, and adds it to the report if it is new.
 func (b *builder) benchmarkOf(r row) *Benchmark {
 	name := subsystemOf(r.Package)

@@ -1,65 +1,33 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/baseline"
-	"github.com/phantomdb/phantomdb/harness/internal/judge/verdict"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
-// A grid is a table of the cases of one benchmark, for HTML and Markdown.
-type grid struct {
-	Title   string
-	Columns []column
-	Rows    []gridRow
-	// Axis describes the range glyphs of the rows; empty if there are none. They precede column RangeAt, the first of
-	// the latencies.
-	Axis    string
-	RangeAt int
-}
-
-type column struct {
-	Unit, Title string
-	Better      string // "higher", "lower"
-}
-
-type gridRow struct {
-	Case  *Case
-	Cells []gridCell
-	Range *glyph
-	Noise string
-}
-
-// A gridCell is one number. Bar is its percentage of the largest number in the column, 0 for no bar.
-type gridCell struct {
-	Number
-	Note string // the interval in words
-	Few  string // the number of samples with this value, if some lack it
-	Bar  float64
-}
-
-// A glyph draws p50, p99 and the maximum latency on a common logarithmic axis, in percent of its width.
-type glyph struct{ P50, P99, Max float64 }
-
-// grids divides the units of a benchmark into tables: throughput and latency, cost per operation, and the rest. It leaves
-// out min-ns, p90-ns and redundant units. A benchmark without a name stands for a package, and gets packageGrids.
-func grids(x *Benchmark) []grid {
-	if x.Name == "" {
-		return packageGrids(x)
-	}
+// tablesOf divides the units of a benchmark into tables: throughput and latency, cost per operation, and the rest. It leaves
+// out min-ns, p90-ns and redundant units. A benchmark without a name stands for a package, and has all units in their order.
+func tablesOf(x *Benchmark) []*document.Table {
 	var units [4][]string
 	for i := range x.Cases {
 		for _, q := range x.Cases[i].Quantities {
 			g := unitGroup(q.Unit)
+			if x.Name == "" {
+				g = otherGroup
+			}
 			if !slices.Contains(units[g], q.Unit) {
 				units[g] = append(units[g], q.Unit)
 			}
 		}
+	}
+	if x.Name == "" {
+		return splitTables(x, "", units[otherGroup], true)
 	}
 	slices.SortStableFunc(units[latencyGroup], func(a, b string) int {
 		return slices.Index(latencyUnits, a) - slices.Index(latencyUnits, b)
@@ -68,7 +36,7 @@ func grids(x *Benchmark) []grid {
 	// The page lists all quantities with each case; the tables compare only these.
 	latencies := slices.DeleteFunc(units[latencyGroup], func(u string) bool { return u == "min-ns" || u == "p90-ns" })
 	main := append(units[rateGroup], latencies...)
-	if len(main) == 0 || slices.Contains(rest, "ns/op") && len(latencies) == 0 {
+	if len(main) == 0 || (slices.Contains(rest, "ns/op") && len(latencies) == 0) {
 		main = append(main, "ns/op")
 	}
 	// With a latency distribution, the time per operation is redundant.
@@ -77,75 +45,89 @@ func grids(x *Benchmark) []grid {
 		// The same count, with the fraction that allocs/op loses.
 		*costs = slices.DeleteFunc(*costs, func(u string) bool { return u == "allocs/op" })
 	}
-	return slices.Concat(splitGrids(x, "Throughput and latency", main, true), splitGrids(x, "Cost per operation", units[costGroup], false),
-		splitGrids(x, "Also measured", rest, false))
+	return slices.Concat(splitTables(x, "Throughput and latency", main, true), splitTables(x, "Cost per operation", units[costGroup], false),
+		splitTables(x, "Also measured", rest, false))
 }
 
 // maxTableUnits is the number of units that fit the page beside the names of the cases.
 const maxTableUnits = 8
 
-// splitGrids is newGrid for any number of units: it returns as many tables as they need, without empty ones.
-func splitGrids(x *Benchmark, name string, units []string, first bool) (list []grid) {
-	tables := max(1, (len(units)+maxTableUnits-1)/maxTableUnits)
-	for i := range tables {
-		if g := newGrid(x, name, units[i*len(units)/tables:(i+1)*len(units)/tables], first && i == 0); len(g.Rows) > 0 {
-			list, name = append(list, g), ""
+// splitTables is newTable for any number of units: it returns as many tables as they need, without empty ones.
+func splitTables(x *Benchmark, title string, units []string, isMain bool) (list []*document.Table) {
+	count := max(1, (len(units)+maxTableUnits-1)/maxTableUnits)
+	for i := range count {
+		if table := newTable(x, title, units[i*len(units)/count:(i+1)*len(units)/count], isMain && i == 0); len(table.Rows) > 0 {
+			list = append(list, table)
 		}
 	}
 	return list
 }
 
-// newGrid returns the table of a benchmark for some units. first says that it is the benchmark's main table,
-// which also has the noise and the latency ranges.
-func newGrid(x *Benchmark, name string, units []string, first bool) grid {
-	g := grid{Title: name}
-	largest := make([]float64, len(units))
-	for i, u := range units {
-		better := "lower"
-		if measure.HigherIsBetter(u) {
-			better = "higher"
-		}
-		for k := range x.Cases {
-			if q, ok := x.Cases[k].Get(u); ok && q.Better != "" {
-				better = q.Better
-			}
-		}
-		g.Columns = append(g.Columns, column{u, unitTitle(u), better})
-		for k := range x.Cases {
-			if q, ok := x.Cases[k].Get(u); ok {
-				largest[i] = max(largest[i], q.Median)
-			}
+// newTable returns the table of a benchmark for some units. The main table also has the noise, and the ranges of the latencies.
+func newTable(x *Benchmark, title string, units []string, isMain bool) *document.Table {
+	// A case without any of the units is left out, unless the main table has to say why it has no values.
+	cases := slices.DeleteFunc(slices.Clone(x.Cases), func(c Case) bool {
+		hasValue := slices.ContainsFunc(c.Quantities, func(q Quantity) bool { return slices.Contains(units, q.Unit) })
+		needsReason := isMain && (c.Invalid != "" || len(c.Quantities) == 0)
+		return !hasValue && !needsReason
+	})
+	table := &document.Table{Rows: make([][]document.Cell, len(cases))}
+	addColumn := func(column document.Column, cell func(c *Case) document.Cell) {
+		table.Columns = append(table.Columns, column)
+		for i := range cases {
+			table.Rows[i] = append(table.Rows[i], cell(&cases[i]))
 		}
 	}
-	for k := range x.Cases {
-		c := &x.Cases[k]
-		row := gridRow{Case: c}
-		for i, u := range units {
-			var one gridCell
-			if q, ok := c.Get(u); ok {
-				one = gridCell{Number: formatNumber(q.Median, u), Note: q.intervalText()}
-				if q.N < c.Samples {
-					one.Few = fmt.Sprintf("n = %d", q.N)
-				}
-				barred := unitGroup(u) == rateGroup || u == "ns/op" || u == "cpu-ns/op"
-				if barred && largest[i] > 0 && len(x.Cases) > 1 {
-					one.Bar = math.Round(1000*max(q.Median, 0)/largest[i]) / 10
-				}
+	addColumn(document.Column{Title: cmp.Or(title, "case")}, func(c *Case) document.Cell {
+		return document.Cell{Text: linkTo(c.ID, c.Label), Note: c.Invalid}
+	})
+	firstLatency := slices.IndexFunc(units, func(u string) bool { return unitGroup(u) == latencyGroup })
+	for i, unit := range units {
+		if isMain && i == firstLatency {
+			if column, cell := latencyRanges(cases); cell != nil {
+				addColumn(column, cell)
 			}
-			row.Cells = append(row.Cells, one)
 		}
-		if first {
-			row.Noise = c.noiseText()
-		}
-		// A case without any of the units is left out, unless the main table has to say why it has no values.
-		if slices.ContainsFunc(row.Cells, func(c gridCell) bool { return c.Digits != "" }) || first && (c.Invalid != "" || len(c.Quantities) == 0) {
-			g.Rows = append(g.Rows, row)
+		addColumn(unitColumn(x, unit))
+	}
+	if isMain {
+		addColumn(document.Column{Title: "noise", IsNumeric: true, Tooltip: "half of the 95 % interval of the median"},
+			func(c *Case) document.Cell { return document.Cell{Text: document.Say(c.noiseText())} })
+		addColumn(document.Column{Title: "n", IsNumeric: true}, func(c *Case) document.Cell { return document.Cell{Text: document.Sayf("%d", c.Samples)} })
+	}
+	return table
+}
+
+// unitColumn returns the column of a unit. Rates and times get bars, except in the table of a package, whose benchmarks are not comparable.
+func unitColumn(x *Benchmark, unit string) (document.Column, func(c *Case) document.Cell) {
+	better, largest := "lower", 0.0
+	if measure.HigherIsBetter(unit) {
+		better = "higher"
+	}
+	for i := range x.Cases {
+		if q, ok := x.Cases[i].Get(unit); ok {
+			better, largest = cmp.Or(q.Better, better), max(largest, q.Median)
 		}
 	}
-	if first && slices.ContainsFunc(units, func(u string) bool { return unitGroup(u) == latencyGroup }) {
-		g.drawLatencyRanges()
+	format, hasBars := formatNumber, unitGroup(unit) == rateGroup || unit == "ns/op" || unit == "cpu-ns/op"
+	if x.Name == "" {
+		format, hasBars = NumberOf, false
 	}
-	return g
+	return document.Column{Title: unitTitle(unit), IsNumeric: true, Tooltip: unit + ", " + better + " is better"}, func(c *Case) document.Cell {
+		q, ok := c.Get(unit)
+		if !ok {
+			return absent
+		}
+		cell := format(q.Median, unit).cell()
+		cell.Tooltip = q.intervalText()
+		if q.N < c.Samples {
+			cell.Note = fmt.Sprintf("n = %d", q.N)
+		}
+		if hasBars && largest > 0 && len(x.Cases) > 1 {
+			cell.Bar = &document.Bar{From: 1 - q.Median/largest, To: 1}
+		}
+		return cell
+	}
 }
 
 // intervalText describes the confidence interval in words.
@@ -179,10 +161,9 @@ func (c *Case) noiseText() string {
 	return "–"
 }
 
-// drawLatencyRanges places p50, p99 and the maximum of each row on a common logarithmic axis: it sets the rows' Range,
-// and Axis and RangeAt. It does nothing without latencies.
-func (g *grid) drawLatencyRanges() {
-	low, high := math.Inf(1), 0.0
+// latencyRanges returns a column that places p50, p99 and the maximum of each case on a common logarithmic axis. Without latencies
+// the function is nil.
+func latencyRanges(cases []Case) (document.Column, func(c *Case) document.Cell) {
 	get := func(c *Case, units ...string) float64 {
 		for _, u := range units {
 			if q, ok := c.Get(u); ok && q.Median > 0 {
@@ -191,90 +172,28 @@ func (g *grid) drawLatencyRanges() {
 		}
 		return 0
 	}
-	for _, r := range g.Rows {
-		if p50 := get(r.Case, "p50-ns"); p50 > 0 {
-			low, high = min(low, p50), max(high, get(r.Case, "max-ns", "p99-ns", "p50-ns"))
+	low, high := math.Inf(1), 0.0
+	for _, c := range cases {
+		if p50 := get(&c, "p50-ns"); p50 > 0 {
+			low, high = min(low, p50), max(high, get(&c, "max-ns", "p99-ns", "p50-ns"))
 		}
 	}
 	if high <= 0 {
-		return
+		return document.Column{}, nil
 	}
-	from, to := math.Floor(math.Log10(low)), math.Ceil(math.Log10(high))
-	if to <= from {
-		to = from + 1
-	}
-	at := func(v float64) float64 {
-		if v <= 0 {
-			return 0
+	from := math.Floor(math.Log10(low))
+	to := max(math.Ceil(math.Log10(high)), from+1)
+	at := func(v float64) float64 { return (math.Log10(v) - from) / (to - from) }
+	title := fmt.Sprintf("● p50 │ p99 ━ max; log axis, %v to %v", formatNanoseconds(math.Pow(10, from)), formatNanoseconds(math.Pow(10, to)))
+	return document.Column{Title: title, IsPageOnly: true}, func(c *Case) document.Cell {
+		p50 := get(c, "p50-ns")
+		if p50 == 0 {
+			return absent
 		}
-		return math.Round(1000*(math.Log10(v)-from)/(to-from)) / 10
-	}
-	for i := range g.Rows {
-		c := g.Rows[i].Case
-		if p50 := get(c, "p50-ns"); p50 > 0 {
-			g.Rows[i].Range = &glyph{at(p50), at(get(c, "p99-ns")), at(get(c, "max-ns", "p99-ns", "p50-ns"))}
+		bar := &document.Bar{From: at(p50), To: at(get(c, "max-ns", "p99-ns", "p50-ns")), Dots: []float64{at(p50)}}
+		if p99 := get(c, "p99-ns"); p99 > 0 {
+			bar.Rules = []float64{at(p99)}
 		}
+		return document.Cell{Bar: bar}
 	}
-	g.RangeAt = slices.IndexFunc(g.Columns, func(c column) bool { return unitGroup(c.Unit) == latencyGroup })
-	g.Axis = fmt.Sprintf("%v to %v", formatNanoseconds(math.Pow(10, from)), formatNanoseconds(math.Pow(10, to)))
-}
-
-// verdictSign returns the symbol of a verdict, because colours alone are not accessible.
-func verdictSign(v string) string {
-	switch v {
-	case "pass", StateKept:
-		return "✓"
-	case "miss", StateMissed:
-		return "✕"
-	case "missing", "within noise", "busy machine", StateOpen:
-		return "?"
-	}
-	return "–"
-}
-
-func (e *Expectation) isUnmeasured() bool {
-	return e.Verdict == verdict.Missing || e.Verdict == verdict.NotApplicable
-}
-
-// title returns the name of the baseline, and says if a model has measured it.
-func (e *Expectation) title() string {
-	if !isModel(e.Benchmark) || strings.Contains(e.Baseline, "(model)") {
-		return e.Baseline
-	}
-	if _, nodes := splitNodes(e.Benchmark); nodes > 0 && e.Kind != baseline.Scaling { // a level has a row for each size
-		return fmt.Sprintf("%s, %s (model)", e.Baseline, textfmt.Plural(nodes, "node"))
-	}
-	return e.Baseline + " (model)"
-}
-
-// measuredText formats the value that was compared with the expectation.
-func (e *Expectation) measuredText() string {
-	if e.Value == nil {
-		return "–"
-	}
-	s := formatNumber(*e.Value, e.Unit).String()
-	if i := e.intervalText(); i != "" {
-		s += " (" + i + ")"
-	}
-	return s
-}
-
-// intervalText formats the ends of the confidence interval, if they differ.
-func (e *Expectation) intervalText() string {
-	if e.Low == nil || e.High == nil {
-		return ""
-	}
-	low, high := formatNumber(*e.Low, e.Unit), formatNumber(*e.High, e.Unit)
-	if low == high {
-		return ""
-	}
-	return fmt.Sprintf("%v to %v", low, high)
-}
-
-// marginText formats Margin as a signed percentage, or returns a dash if there is none to show.
-func (e *Expectation) marginText() string {
-	if marginBar(*e) == nil {
-		return "–"
-	}
-	return strings.Replace(fmt.Sprintf("%+.0f %%", 100**e.Margin), "-", "−", 1)
 }

@@ -50,3 +50,22 @@ func linkTo(id, text string) document.Text {
 func joinKnown(separator string, parts ...string) string {
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), separator)
 }
+
+// absent stands for a number that is unknown.
+var absent = document.Cell{Text: document.Toned(document.Soft, "–")}
+
+// cell returns the number with its unit in small print.
+func (n Number) cell() document.Cell {
+	text := document.Say(n.Digits)
+	if n.Unit != "" {
+		text = append(text, document.Span{Text: "\u202f" + n.Unit, Tone: document.Soft})
+	}
+	return document.Cell{Text: text}
+}
+
+func optionalCell(v *float64, unit string) document.Cell {
+	if v == nil {
+		return absent
+	}
+	return formatNumber(*v, unit).cell()
+}

@@ -24,7 +24,7 @@ addEventListener("load", async () => {
 		}
 		return { colours: colours.size, hits };
 	};
-	const charts = () => [...document.querySelectorAll("figure.chart")].map((f) => {
+	const charts = () => [...document.querySelectorAll("figure[data-kind]")].map((f) => {
 		const canvas = f.querySelector("canvas");
 		if (!canvas) return { title: f.querySelector("figcaption").textContent, label: "", colours: 0, hits: [] };
 		const series = f.dataset.kind === "heat" ? ["--heat3"] : [...f.querySelectorAll(".legend li")].map((_, i) => "--s" + i);
@@ -48,14 +48,14 @@ addEventListener("load", async () => {
 		charts: charts(),
 	});
 
-	const folded = () => document.querySelectorAll(".fold:not([open])").length, foldedAtFirst = folded();
+	const folded = () => document.querySelectorAll(".fold:not([open]):not(.fold .fold)").length, foldedAtFirst = folded();
 	dispatchEvent(new Event("beforeprint"));
 	let printed = foldedAtFirst > 0 && folded() === 0;
 	dispatchEvent(new Event("afterprint"));
 	printed = printed && folded() === foldedAtFirst;
 
 	// A link in a table opens its case, and a command can be copied.
-	const link = document.querySelector(".baselines th a"), target = document.getElementById(link.hash.slice(1)), closed = !target.open;
+	const link = document.querySelector("#baselines tbody a"), target = document.getElementById(link.hash.slice(1)), closed = !target.open;
 	link.click();
 	await pause(100);
 	const opened = closed && !target.closest("details:not([open])");
@@ -73,8 +73,13 @@ addEventListener("load", async () => {
 
 	const drawn = phantomDrawAll();
 	await pause(300);
-	for (const d of document.querySelectorAll(".astable, .accounts details")) d.open = true;
+	for (const d of document.querySelectorAll(".astable, .breakdown details")) d.open = true;
 	await pause(300);
+	// The flame graph's script has its own hash in the policy.
+	const frames = [...document.querySelectorAll(".flamegraph .panel > g")], widthOf = (g) => +g.querySelector("rect").getAttribute("width");
+	const leaf = frames.at(-1), wasNarrow = widthOf(leaf) < widthOf(frames[0]);
+	leaf.dispatchEvent(new Event("click"));
+	const zoomed = wasNarrow && Math.abs(widthOf(leaf) - widthOf(frames[0])) < 1;
 	const first = state(), tables = [...document.querySelectorAll(".astable")].map((d) => d.querySelectorAll("tbody tr").length);
 	const button = document.getElementById("theme"), switched = [];
 	for (let i = 0; i < 3; i++) {
@@ -82,5 +87,5 @@ addEventListener("load", async () => {
 		await pause(200);
 		switched.push({ name: button.textContent, ...state() });
 	}
-	parent.postMessage(JSON.stringify({ opened, taken, printed, drawn, tables, first, switched }), "*");
+	parent.postMessage(JSON.stringify({ opened, taken, printed, zoomed, drawn, tables, first, switched }), "*");
 });
