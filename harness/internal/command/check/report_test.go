@@ -42,7 +42,7 @@ func TestReportOfAMissIsWritten(t *testing.T) {
 	f := benchtest.Files(t, benchtest.Head+strings.Replace(benchtest.Put, "2000 ops/s", "20 ops/s", 1)+"PASS\n", ours)
 	out, errs, status := phantom(t, clitest.NoGo, "report", f[0], "--baselines", f[1], "--markdown", "-")
 	require.Zero(t, status, errs)
-	require.True(t, strings.HasPrefix(out, "## ✕ 1 of 4 expectations is missed."), out)
+	require.True(t, strings.HasPrefix(out, "## Benchmark report: 1 of 4 expectations is missed."), out)
 }
 
 // Outside of a module there are no baselines, and the page has a usual name.
@@ -120,11 +120,12 @@ func TestReportOfAnyBenchmark(t *testing.T) {
 	f := benchtest.Files(t, "goos: linux\npkg: example.com/acme/codec\nBenchmarkEncode-8 100 230 ns/op 2 allocs/op 3 cats\nBenchmarkDecode-8 \tno figures\nPASS\nok  \texample.com/acme/codec\t1s\n")
 	page, errs, status := phantom(t, clitest.NoGo, "report", f[0], "-o", "-")
 	require.Equal(t, cli.StatusMissing, status, errs)
-	require.Contains(t, page, "<title>1 benchmark, each by itself. example.com/acme/codec</title>")
+	require.Contains(t, page, "<title>Benchmark report: 1 benchmark, each by itself.</title>")
+	require.Contains(t, page, `<p class="facts">example.com/acme/codec · `)
 	require.Contains(t, page, "parsing iteration count: invalid syntax")
 	require.Contains(t, page, ">Encode-8</a>")
 	for _, scrap := range []string{"PhantomDB", " mode<", "data on", "artifacts"} {
-		body := page[strings.Index(page, "<body>"):strings.Index(page, "<script type=")]
+		body := page[strings.Index(page, "<body>"):strings.Index(page, "</main>")]
 		require.NotContains(t, body, scrap)
 	}
 }
@@ -146,7 +147,7 @@ func TestReportOfTwoVersions(t *testing.T) {
 	require.Contains(t, errs, "gone")
 	out, errs, status = phantom(t, clitest.NoGo, "report", f[0], f[1], "--merge", "--markdown", "-")
 	require.Zero(t, status, errs)
-	require.Contains(t, out, "1 row, 2 samples.")
+	require.Contains(t, out, "; 1 row, 2 samples; ")
 	_, errs, status = phantom(t, clitest.NoGo, "report", f[0], f[1], f[2], "--markdown", "-")
 	require.Equal(t, cli.StatusBadInput, status)
 	require.Equal(t, "phantom report: several of the 3 files have Encode: expected an old and a new file, or --merge if all are samples of one version\n", errs)
