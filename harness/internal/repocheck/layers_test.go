@@ -45,9 +45,6 @@ func harnessStage(dir string) (stage string, position int) {
 	return stage, slices.Index(harnessStages, stage)
 }
 
-// printersBelowCommands are the imports that still run upward, because their packages print.
-var printersBelowCommands = map[string]string{"compare": "report", "experiment": "gatepage", "versus": "loadoutput"}
-
 // accountPackage divides time among states. It imports only the standard library, and any package may import it.
 const accountPackage = "consensus/account"
 
@@ -131,9 +128,6 @@ const (
 func forbidden(from, to string, r role) string {
 	lower, upper := mustLayerOf(to), mustLayerOf(from)
 	if r == outerTest || from == to || to == accountPackage {
-		return ""
-	}
-	if printersBelowCommands[path.Base(from)] == path.Base(to) {
 		return ""
 	}
 	fromStage, own := harnessStage(from)

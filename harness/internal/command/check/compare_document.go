@@ -106,7 +106,7 @@ func newComparisonTables(r *compare.Comparison) *comparisonTables {
 
 // blocks returns a table of rows and geometric means. What has no room in Markdown follows in a second table.
 func (t *comparisonTables) blocks(rows []*compare.Row, means []compare.Geomean) []document.Block {
-	table, overflow := &document.Table{Columns: t.columns}, &document.Table{Columns: t.columns}
+	table, overflow := &document.Table{Columns: t.columns, HasCards: true}, &document.Table{Columns: t.columns, HasCards: true}
 	add := func(cells []document.Cell) {
 		cells = cells[:len(t.columns)]
 		if t.roomBytes > 0 {

@@ -77,7 +77,7 @@ func rowName(row *regression.Row) string { return strings.TrimSpace(row.Benchmar
 
 // rowTable has the verdict, the values and the effect of each row. A benchmark's name links to its cause.
 func rowTable(rows []*regression.Row, causes []regression.Cause) *document.Table {
-	t := &document.Table{Columns: slices.Concat(
+	t := &document.Table{HasCards: true, Columns: slices.Concat(
 		document.Left("verdict", "unit"), document.Right("base", "head", "effect", "detectable effect", "pairs"), document.Left("benchmark"))}
 	for _, row := range rows {
 		name := document.Named(strings.TrimSpace(benchio.ShortPackage(row.Package) + " " + row.Benchmark))
@@ -143,12 +143,11 @@ func causeSection(c *regression.Cause, id, dir string) document.Section {
 	if f.Summary != "" {
 		section.Blocks = append(section.Blocks, append(document.List{{{Text: f.Summary, Style: document.Strong}}}, document.Items(f.Evidence...)...))
 	}
-	if len(c.FlameGraphs) > 0 {
-		section.Blocks = append(section.Blocks, document.Toned(document.Soft, "report.html has its differential flame graph."))
-	}
+	instead := document.Toned(document.Soft, "report.html has its differential flame graph.")
 	for _, name := range c.FlameGraphs {
 		svg, _ := readFlameGraph(dir, name) // a lost graph does not cost the report: the page names it
-		section.Blocks = append(section.Blocks, document.FlameGraph{Name: name, SVG: svg})
+		section.Blocks = append(section.Blocks, document.FlameGraph{Name: name, SVG: svg, Instead: instead})
+		instead = nil
 	}
 	return section
 }

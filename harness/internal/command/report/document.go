@@ -8,15 +8,11 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/present/document"
-	"github.com/phantomdb/phantomdb/harness/internal/present/webpage"
 )
 
 // MaxCases is the number of cases that the page and the Markdown show. The JSON
 // form holds all.
 const MaxCases = 3000
-
-// Style returns the stylesheet of the project's pages.
-func Style() string { return string(webpage.Style()) }
 
 // WriteHTML writes the report as one page.
 func (m *Model) WriteHTML(w io.Writer) error { return m.document().WriteHTML(w) }

@@ -18,12 +18,12 @@ func (m *Model) project() string {
 			packages = append(packages, x.Package)
 		}
 	}
-	return Project(packages)
+	return projectOf(packages)
 }
 
-// Project returns the name of the project that has these packages: "PhantomDB" for this module, otherwise their common
+// projectOf returns the name of the project that has these packages: "PhantomDB" for this module, otherwise their common
 // path, or "Benchmarks" if they have none.
-func Project(packages []string) string {
+func projectOf(packages []string) string {
 	var common []string
 	for i, pkg := range packages {
 		parts := strings.Split(pkg, "/")

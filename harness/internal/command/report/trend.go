@@ -46,7 +46,7 @@ func (p *TrendPage) document() *document.Document {
 		Title: "Benchmark trend", Headline: v.Sentence, Detail: v.Cause,
 		Tone: cmp.Or(map[trendverdict.Kind]document.Tone{trendverdict.Regressed: document.Bad, trendverdict.OK: document.Good}[v.Kind], document.Open),
 		Facts: []string{
-			Project(packages), fmt.Sprintf("%s from %s to %s", textfmt.Plural(t.Runs, "run"), t.First.Format(time.DateOnly), t.Last.Format(time.DateOnly)),
+			projectOf(packages), fmt.Sprintf("%s from %s to %s", textfmt.Plural(t.Runs, "run"), t.First.Format(time.DateOnly), t.Last.Format(time.DateOnly)),
 			fmt.Sprintf("%d series, %d of them long enough to judge", len(t.Series), t.Judged), p.Made.Format(time.DateOnly),
 		},
 	}

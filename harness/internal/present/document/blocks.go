@@ -63,8 +63,6 @@ type Table struct {
 	Caption string
 	Columns []Column
 	Rows    [][]Cell
-	// Continues omits the head on the terminal, for rows that are printed as they are measured. The columns then need their Width.
-	Continues bool
 	// HasCards shows each row as a card on a phone, for rows that are read one by one.
 	HasCards bool
 }
@@ -76,7 +74,6 @@ func (t *Table) Add(row ...Cell) { t.Rows = append(t.Rows, row) }
 type Column struct {
 	Title     string
 	IsNumeric bool // aligned to the right
-	Width     int  // the fewest characters on the terminal
 
 	Tooltip    string
 	IsPageOnly bool // such as a column that has only bars
@@ -150,6 +147,8 @@ const (
 type FlameGraph struct {
 	Name string
 	SVG  []byte
+	// Instead is what the terminal and Markdown show. It may be empty.
+	Instead Text
 }
 
 // Findings returns causes with their evidence. The first steps of them have their next step and its test.

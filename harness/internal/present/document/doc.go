@@ -9,8 +9,7 @@
 //
 //	                   terminal        Markdown   HTML
 //	closed Fold        its Hint        folded     folded
-//	FlameGraph         no              no         yes
-//	Chart              its Instead     likewise   yes
+//	Chart, FlameGraph  its Instead     likewise   yes
 //	Plot, Breakdown    as a table      likewise   yes
 //	Bar, Span.Link     no              only URLs  yes
 //

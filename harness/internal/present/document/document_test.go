@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"html"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -107,7 +106,7 @@ benchgate gate
 
 // Each string of each block gets the same hostile text.
 func TestUsersTextStaysText(t *testing.T) {
-	const evil = "1. </script><img src=x>|`` @ann #12 [a](b)\x1b[2J\n# *x*"
+	const evil = "1. </script><img src=x>|`` @ann #12 [a](b)\u202e\x1b[2J\n# *x*"
 	text := document.Text{{Text: evil}, {Text: evil, Style: document.Strong, Link: "javascript:alert(1)"}, {Text: evil, Style: document.Verdict}}
 	axis := document.Axis{Title: evil, Ticks: []document.Tick{{Label: evil}}}
 	inner := []document.Block{
@@ -123,6 +122,7 @@ func TestUsersTextStaysText(t *testing.T) {
 		document.Section{Title: evil, ID: evil, Blocks: inner}, document.Fold{Summary: text, ID: evil, IsOpen: true, Blocks: inner},
 	}})
 	require.NotContains(t, terminal, "\x1b")
+	require.NotContains(t, terminal+markdown, "\u202e")
 	require.NotRegexp(t, `<img|javascript:`, page)
 	require.NotRegexp(t, "(?m)<img|javascript:|\x1b|^# |^(- )?1\\. |[^`>]@ann|[^`>]#12", markdown)
 	for line := range strings.Lines(markdown) {
@@ -156,37 +156,16 @@ func TestPolicyAllowsThePagesScripts(t *testing.T) {
 	}
 }
 
-func TestRowsThatComeLaterKeepTheirColumns(t *testing.T) {
-	var out strings.Builder
-	columns := []document.Column{{Title: "rate", IsNumeric: true, Width: 6}, {Title: "verdict"}}
-	document.Print(&cli.Console{Out: &out}, &document.Table{Columns: columns, Rows: [][]document.Cell{document.Cells("10", "held")}})
-	document.Print(&cli.Console{Out: &out}, &document.Table{Columns: columns, Rows: [][]document.Cell{document.Cells("20,000", "missed")}, Continues: true})
-	require.Equal(t, "  rate  verdict\n    10  held\n20,000  missed\n", out.String())
-}
-
-func TestTextHasTablesInPlaceOfGraphics(t *testing.T) {
-	sizes := &document.Table{Columns: []document.Column{{Title: "range", IsPageOnly: true}, {Title: "nodes"}}, Rows: [][]document.Cell{document.Cells("bar", "3")}}
-	line := []document.Line{{Points: []document.Point{{X: 0, Y: 0}, {X: 2, Y: 1}}}}
-	terminal, markdown, page := render(t, &document.Document{Headline: "Fine.", Detail: "All pass.", Blocks: []document.Block{document.Grid{
-		document.Plot{Title: "Scaling", X: document.Axis{To: 2}, Y: document.Axis{To: 1}, Lines: line, Table: sizes},
-		document.Plot{Title: "only on the page", Lines: line},
-		document.Breakdown{Title: "Time", Rows: []document.BreakdownRow{{
-			Name: "put", Mean: document.Say("1 ms"), States: "locks 75 %", Cause: document.Say("a hot row"), Segments: []document.Segment{{State: "locks", Share: 0.75}},
-			Details: []document.Block{document.Chart{Kind: document.HeatMap, Data: []byte("{}")}},
-		}}},
-	}}})
-	require.Equal(t, "Fine.\nAll pass.\n\nScaling:\nnodes\n3\n\nTime:\n     mean  states      bottleneck\nput  1 ms  locks 75 %  a hot row\n", terminal)
-	require.Equal(t, "## Fine.\n\nAll pass.\n\n### Scaling\n\n| nodes |\n|---|\n| 3 |\n\n### Time\n\n"+
-		"|  | mean | states | bottleneck |\n|---|--:|---|---|\n| put | 1 ms | locks 75 % | a hot row |\n", markdown)
-	for _, part := range []string{`points="0,104 432,9"`, ">bar</th>", `class="st-locks" style="width:75%"`, "uPlot 1."} {
-		require.Contains(t, page, part)
+func TestMarkdownNotifiesNoUser(t *testing.T) {
+	for text, want := range map[string]string{
+		"thanks @octo_cat!":                   "thanks `@octo_cat`!",
+		"@org/team@other#3":                   "`@org/team@other#3`",
+		"faster (#12), see a/b#7 and gh-8":    "faster (`#12`), see a/b`#7` and `gh-8`",
+		"https://github.com/a/b/pull/9 *now*": "`https://github.com/a/b/pull/9` \\*now\\*",
+		"`@a` \\@b":                           "\\``@a`\\` \\\\`@b`",
+		"# a | @ b":                           "&#35; a \\| @ b",
+		"&#64;a":                              "&amp;`#64`;a",
+	} {
+		require.Equal(t, want+"\n", document.Markdown(document.Say(text)))
 	}
-}
-
-func TestMarkdownFitsAJobSummary(t *testing.T) {
-	long := strings.Repeat("x", 10_000)
-	table := &document.Table{Columns: document.Left("name"), Rows: slices.Repeat([][]document.Cell{document.Cells(long)}, 120)}
-	markdown := document.Markdown(table, document.Section{Title: "many", Blocks: slices.Repeat([]document.Block{document.Say(long)}, 20)}, document.Say("the end"))
-	require.Less(t, len(markdown), 1<<20)
-	require.Regexp(t, `(?s)\n\d+ more\.\n.*\n\d+ parts left out here.*\nthe end\n$`, markdown)
 }

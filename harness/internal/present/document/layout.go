@@ -48,6 +48,8 @@ func withoutGraphics(blocks []Block) (plain []Block) {
 			plain = append(plain, withoutGraphics(b)...)
 		case Chart:
 			plain = append(plain, b.Instead)
+		case FlameGraph:
+			plain = append(plain, b.Instead)
 		case Plot:
 			if b.Table != nil {
 				plain = append(plain, Section{Title: b.Title, Blocks: []Block{Say(b.Note), b.Table}})

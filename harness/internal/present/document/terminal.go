@@ -22,7 +22,7 @@ func (d *Document) Print(c *cli.Console) {
 	fmt.Fprint(c.Out, joinParagraphs(head, t.blocks(d.Blocks)))
 }
 
-// Print prints blocks without a headline, for what a command shows before it has a verdict.
+// Print prints blocks without a headline, for output that has no verdict.
 func Print(c *cli.Console, blocks ...Block) { fmt.Fprint(c.Out, terminal{c}.blocks(blocks)) }
 
 // A terminal renders blocks as lines that each end with a newline.
@@ -104,7 +104,7 @@ func (t terminal) table(table *Table) string {
 	head, widths := make([]Cell, len(table.Columns)), make([]int, len(table.Columns))
 	for i, column := range table.Columns {
 		head[i].Text = Toned(Soft, column.Title)
-		widths[i] = max(column.Width, utf8.RuneCountInString(column.Title))
+		widths[i] = utf8.RuneCountInString(column.Title)
 	}
 	for _, row := range table.Rows {
 		for i, cell := range row {
@@ -112,14 +112,10 @@ func (t terminal) table(table *Table) string {
 		}
 	}
 	var lines strings.Builder
-	rows := table.Rows
-	if !table.Continues {
-		rows = append([][]Cell{head}, rows...)
-	}
 	if table.Caption != "" {
 		lines.WriteString(t.text(Say(table.Caption), false) + "\n")
 	}
-	for _, row := range rows {
+	for _, row := range append([][]Cell{head}, table.Rows...) {
 		var line, notes string
 		for i, cell := range row {
 			text, pad := t.text(cell.Text, false), strings.Repeat(" ", widths[i]-utf8.RuneCountInString(cell.Text.String()))
@@ -150,6 +146,7 @@ func (t terminal) text(text Text, keepsLines bool) (painted string) {
 func printable(text string, keepsLines bool) string {
 	return strings.Map(func(r rune) rune {
 		switch {
+		case unicode.Is(unicode.Bidi_Control, r): // it would reorder the rest of the line
 		case !unicode.IsControl(r), keepsLines && (r == '\n' || r == '\t'):
 			return r
 		case unicode.IsSpace(r):

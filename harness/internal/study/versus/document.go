@@ -36,7 +36,7 @@ func (v *Comparison) document(t table) *document.Document {
 		}
 	}
 	byServer := func(rows []row) *document.Table {
-		table := &document.Table{Columns: append(document.Left(""), document.Right(t.Servers...)...)}
+		table := &document.Table{HasCards: true, Columns: append(document.Left(""), document.Right(t.Servers...)...)}
 		for _, r := range rows {
 			table.Add(append(document.Cells(r.Name), document.Cells(r.Cells...)...)...)
 		}

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -274,16 +272,9 @@ func TestServersOfArguments(t *testing.T) {
 	}
 }
 
-// cutScript reports the width of the page, and how many of its tables hide the last server when they are scrolled to their right end.
-// On a phone the name of the row must stay in view too.
+// cutScript reports the width of the page, and how many of its tables must be scrolled sideways.
 const cutScript = `addEventListener("load", () => parent.postMessage(document.documentElement.scrollWidth + " px, cut: " +
-	[...document.querySelectorAll(".scroll")].filter((e) => {
-		e.scrollLeft = e.scrollWidth;
-		const box = e.getBoundingClientRect(), row = e.querySelector("tbody tr");
-		if (!row || !box.width) return false;
-		const name = row.firstElementChild.getBoundingClientRect(), last = row.lastElementChild.getBoundingClientRect();
-		return (innerWidth <= 700 && name.left < box.left - 1) || last.left < name.right - 1 || last.right > box.right + 1;
-	}).length, "*"));`
+	[...document.querySelectorAll(".scroll")].filter((e) => e.scrollWidth > e.clientWidth).length, "*"));`
 
 func TestVersusPageInChromium(t *testing.T) {
 	slowtest.Mark(t)
@@ -292,7 +283,5 @@ func TestVersusPageInChromium(t *testing.T) {
 	v.compared = slices.Repeat(v.compared, 3)
 	var page bytes.Buffer
 	require.NoError(t, v.PublishedDocument().WriteHTML(&page))
-	sum := sha256.Sum256([]byte(cutScript))
-	allowing := strings.Replace(page.String(), "script-src ", "script-src 'sha256-"+base64.StdEncoding.EncodeToString(sum[:])+"' ", 1)
-	require.Equal(t, []string{"390 px, cut: 0", "768 px, cut: 0"}, pagetest.Open(t, chromium, allowing, cutScript, false, 390, 768))
+	require.Equal(t, []string{"390 px, cut: 0", "768 px, cut: 0"}, pagetest.Open(t, chromium, page.String(), cutScript, false, 390, 768))
 }
