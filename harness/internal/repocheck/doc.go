@@ -6,7 +6,6 @@
 //	ci*            the scripts of .ci
 //	workflows      the GitHub Actions jobs
 //	release_notes  the notes of a release
-//	buildtime      how much code the compiler repeats
 //	modes          the number and the length of the benchmarks in each mode
 //	files          that no built program is committed
 package repocheck

@@ -24,7 +24,7 @@ type Kind struct {
 const headBytes = 4 << 10
 
 // markdownHead matches how a summary begins: with the title of its document, or as those of release 0.6.0 do.
-var markdownHead = regexp.MustCompile(`^## ((Baselines|Benchmark report|Benchmark trend|Comparison|Scaling|Validation): |[✓✕?–] |Baselines\n\n\d+ of |Performance gate: |Bisection: |.*\n\n\x60.*\x60 to \x60.*\x60, )|^### .*\n\n\| .*\n\|--:\|`)
+var markdownHead = regexp.MustCompile(`^## ((Baselines|Benchmark report|Benchmark trend|Comparison|Scaling): |[✓✕?–] |Baselines\n\n\d+ of |Performance gate: |Bisection: |.*\n\n\x60.*\x60 to \x60.*\x60, )|^### .*\n\n\| .*\n\|--:\|`)
 
 // runData begins the measurements in a page of load, which --baseline reads. Only these tell it from other pages.
 const runData = `<script type="application/json" id="data">{"from":`

@@ -32,8 +32,7 @@ func (r *bisectRecord) document() *document.Document {
 	}
 	d.Add(document.Section{Title: "not compared", Blocks: []document.Block{limitedItems(r.Uncompared, func(s string) string { return s })}})
 	d.Add(document.Say(r.continuation()))
-	// The terminal omits these folds: its user has typed the command, and has seen the remarks on standard error.
-	d.Add(document.Fold{Summary: document.Say(textfmt.Plural(len(r.Remarks), "remark")), Blocks: []document.Block{document.Items(r.Remarks...)}})
+	d.Add(document.Fold{Summary: document.Say(textfmt.Plural(len(r.Remarks), "remark")), IsOpen: true, WasPrinted: true, Blocks: []document.Block{document.Items(r.Remarks...)}})
 	d.Add(document.Fold{Summary: document.Say("to repeat on your machine"), Blocks: []document.Block{document.Listing{Language: "sh", Text: r.Command}}})
 	return d
 }

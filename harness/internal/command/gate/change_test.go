@@ -199,7 +199,7 @@ func TestEachKindOfChangeIsFound(t *testing.T) {
 		}, nil, cli.StatusOK, `; 1 benchmark could not be compared\n`},
 		"broken by the change": {map[string]string{
 			"shop.go": library("shop", "-func Order(int) {}\n+func Order(n int) { Fill(1 / n) }\n"), "shop_test.go": benchmarks("shop", "Many Order(2)\nNone Order(0)"),
-		}, nil, cli.StatusMissing, `None: head: panic: runtime error: integer divide by zero.*\n  shop.Order at shop.go:`},
+		}, nil, cli.StatusMissing, `None:\n  head: panic: runtime error: integer divide by zero.*\n    shop.Order at shop.go:`},
 		"hang": {map[string]string{
 			"shop.go":      strings.Replace(library("shop", "-func Order() {}\n+func Order() { time.Sleep(time.Hour) }\n"), "\n", "\n+import \"time\"\n", 1),
 			"shop_test.go": order,

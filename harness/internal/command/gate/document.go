@@ -30,7 +30,6 @@ func gateDocument(r *regression.Record, s *gateSpec, dir string) *document.Docum
 		}
 	}
 	d.Add(rowTable(shown, r.Causes))
-	d.Add(document.Fold{Summary: document.Say(summary), Hint: benchio.AllRowsHint, Blocks: append([]document.Block{rowTable(folded, r.Causes)}, notes(s, others)...)})
 	d.Add(notes(s, noted)...)
 	for _, line := range r.Unmeasured() {
 		d.Add(document.Say(line))
@@ -39,6 +38,9 @@ func gateDocument(r *regression.Record, s *gateSpec, dir string) *document.Docum
 		d.Add(causeSection(&r.Causes[i], causeID(i), dir))
 	}
 	d.Add(document.Say(r.Suspects()))
+	d.Add(document.Fold{Summary: document.Say(textfmt.Plural(len(r.Remarks), "remark")), IsOpen: true, WasPrinted: true, Blocks: []document.Block{document.Items(r.Remarks...)}})
+	// After the causes and the remarks, because a long comment is cut at its end.
+	d.Add(document.Fold{Summary: document.Say(summary), Hint: benchio.AllRowsHint, Blocks: append([]document.Block{rowTable(folded, r.Causes)}, notes(s, others)...)})
 	for _, line := range r.Calibration.Sentences() {
 		d.Add(document.Say(line))
 	}
@@ -47,12 +49,11 @@ func gateDocument(r *regression.Record, s *gateSpec, dir string) *document.Docum
 		d.Add(document.Listing{Label: "to repeat only these", Language: "sh", Text: r.Narrow})
 	}
 
-	// The terminal omits these folds: its user has typed the command, and has seen the remarks on standard error.
+	// The terminal omits this fold: its user has typed the command.
 	method := "The sides ran interleaved"
 	if r.Plan.Confirm > 0 { // a budget gives each benchmark as many as it needs
 		method += fmt.Sprintf(": %d pairs each, %d more to confirm", r.Plan.Screen, r.Plan.Confirm)
 	}
-	d.Add(document.Fold{Summary: document.Say(textfmt.Plural(len(r.Remarks), "remark")), Blocks: []document.Block{document.Items(r.Remarks...)}})
 	d.Add(document.Fold{Summary: document.Say("method, machine and command"), Blocks: []document.Block{
 		document.Say(method + "."), document.Say(r.Machine), document.Listing{Label: "to repeat on your machine", Language: "sh", Text: r.Command},
 	}})

@@ -135,3 +135,17 @@ func TestPageHasTheReportInOrder(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte(page.String()), 0o600))
 	require.False(t, wholefile.Page.IsOtherAt(path))
 }
+
+// A comment is cut at its end, and its reader has not seen standard error.
+func TestCausesAndRemarksPrecedeTheFoldedRows(t *testing.T) {
+	r := &regression.Record{Remarks: []string{"nothing is accepted"}, Causes: []regression.Cause{{Benchmark: "Slow", Note: "it waits"}}}
+	for range 100 {
+		r.Rows = append(r.Rows, &regression.Row{Benchmark: "Same", Verdict: verdict.Equivalent})
+	}
+	d := gateDocument(r, &gateSpec{}, t.TempDir())
+	var markdown, text strings.Builder
+	require.NoError(t, d.WriteMarkdown(&markdown))
+	require.Regexp(t, `(?s)it waits.*<details open><summary>1 remark.*nothing is accepted.*100 equivalent`, markdown.String())
+	d.Print(&cli.Console{Out: &text})
+	require.NotContains(t, text.String(), "nothing is accepted")
+}

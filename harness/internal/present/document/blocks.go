@@ -27,6 +27,8 @@ type Fold struct {
 	IsOpen  bool
 	// Hint tells the reader of a terminal how to get a closed fold, such as "--all lists them". Without a hint, the terminal omits the summary too.
 	Hint string
+	// WasPrinted keeps an open fold off the terminal, which has had its content on standard error.
+	WasPrinted bool
 	// IsPageOnly keeps a fold out of Markdown, where its size would crowd out the verdict.
 	IsPageOnly bool
 }

@@ -55,7 +55,7 @@ func (t terminal) block(b Block) string {
 	case Section:
 		return below(t.text(Say(b.Title+":"), false), t.blocks(b.Blocks))
 	case Fold:
-		if b.IsOpen {
+		if b.IsOpen && !b.WasPrinted {
 			return below(t.text(b.Summary, false)+":", t.blocks(b.Blocks))
 		}
 		if b.Hint != "" {

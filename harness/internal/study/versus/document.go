@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfmt"
 	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/internal/present/livepage"
@@ -21,11 +22,15 @@ func (v *Comparison) Document() *document.Document { return v.document(v.table()
 // PublishedDocument returns the results for a file.
 func (v *Comparison) PublishedDocument() *document.Document { return v.document(v.table().published()) }
 
-// document opens with the first wrong result, or else with the first ratio.
+// document opens with the first wrong result. Without one it opens with the first ratio, unless the comparison has a gap.
 func (v *Comparison) document(t table) *document.Document {
 	d := &document.Document{Title: "phantom versus, " + time.Now().Format("2006-01-02 15:04 MST"), Status: v.Status()}
 	d.Facts = []string{v.Config.Title(), textfmt.Plural(v.Config.Clients, "client"), textfmt.Plural(v.Rounds, "round") + " of " + v.Config.Length.String()}
-	for i, line := range slices.Concat(t.Checks, t.Ratios) {
+	lines := slices.Concat(t.Checks, t.Ratios)
+	if d.Status == cli.StatusMissing { // a server can be faster because its transactions fail
+		lines = slices.Insert(lines, 0, "no verdict: the comparison is incomplete")
+	}
+	for i, line := range lines {
 		switch {
 		case i == 0:
 			d.Headline = line

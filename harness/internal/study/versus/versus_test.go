@@ -285,3 +285,13 @@ func TestVersusPageInChromium(t *testing.T) {
 	require.NoError(t, v.PublishedDocument().WriteHTML(&page))
 	require.Equal(t, []string{"390 px, cut: 0", "768 px, cut: 0"}, pagetest.Open(t, chromium, page.String(), cutScript, false, 390, 768))
 }
+
+func TestIncompleteComparisonOpensWithNoRatio(t *testing.T) {
+	v := compared(t)
+	require.Contains(t, v.Document().Headline, "times")
+	for _, x := range v.compared {
+		x.runs[0] = nil
+	}
+	require.Equal(t, cli.StatusMissing, v.Status())
+	require.Equal(t, "no verdict: the comparison is incomplete", v.Document().Headline)
+}
