@@ -55,9 +55,9 @@ regress .* Work/k=7
 regress .* Work/k=10
 improve .* Work/k=8
 
-more rows: 16 equivalent; --all shows every row
-
 why Work/k=9:
+(?s:.*)
+more rows: 16 equivalent; --all shows every row
 `, out)
 	all, _, _ := s.gate(t.Context(), append(args, "--all")...)
 	require.Equal(t, slices.Concat(slices.Repeat([]string{"regress"}, 3), []string{"improve"}, slices.Repeat([]string{"equivalent"}, 16)), verdicts(all))
