@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,11 +15,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb"
 	"github.com/phantomdb/phantomdb/cluster/meta"
+	"github.com/phantomdb/phantomdb/consensus/folder"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/backup"
 	"github.com/phantomdb/phantomdb/testdata/released/script"
@@ -26,8 +29,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn/saga"
 )
 
-// unpack writes the files of an archive into a directory.
-func unpack(t *testing.T, name, dir string) {
+// unpack writes the files of an archive into a directory, and syncs them.
+func unpack(t *testing.T, name string, fs vfs.FS, dir string) {
 	t.Helper()
 	f, err := os.Open(name)
 	require.NoError(t, err)
@@ -42,12 +45,13 @@ func unpack(t *testing.T, name, dir string) {
 		require.NoError(t, err)
 		at := filepath.Join(dir, filepath.FromSlash(h.Name))
 		if h.Typeflag == tar.TypeDir {
-			require.NoError(t, os.MkdirAll(at, 0o750))
+			require.NoError(t, fs.MkdirAll(at, 0o750))
+			require.NoError(t, folder.Sync(fs, filepath.Dir(at)))
 			continue
 		}
 		b, err := io.ReadAll(files)
 		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(at, b, 0o600))
+		require.NoError(t, folder.ReplaceFile(fs, filepath.Dir(at), filepath.Base(at), b))
 	}
 }
 
@@ -77,19 +81,48 @@ func readReleases(t *testing.T) (all []release) {
 
 func (r release) file(name string) string { return filepath.Join("testdata/released", r.version, name) }
 
-// startStored starts the nodes of a stored cluster, and returns the last one.
-func (r release) startStored(t *testing.T, total int) *phantomdb.Node {
+// A storedCluster is a copy of the data directories that a release wrote.
+type storedCluster struct {
+	fs        vfs.FS
+	dir       string
+	addresses []string
+	logger    *slog.Logger
+	format    uint64 // once the nodes have started
+	hasMoved  bool   // the nodes have stored other addresses
+}
+
+// unpackCluster returns the cluster of total nodes. It moves to other addresses unless subnet is total.
+func (r release) unpackCluster(t *testing.T, fs vfs.FS, dir string, total, subnet int) storedCluster {
 	t.Helper()
-	dir := t.TempDir()
-	unpack(t, r.file(fmt.Sprintf("nodes%d.tar.gz", total)), dir)
-	nodes, errs := make([]*phantomdb.Node, total), make([]error, total)
+	unpack(t, r.file(fmt.Sprintf("nodes%d.tar.gz", total)), fs, dir)
+	c := storedCluster{fs: fs, dir: dir, format: r.format, hasMoved: subnet != total}
+	if r.format < meta.MinFormat {
+		c.format = meta.Format
+	}
+	for i := range total {
+		c.addresses = append(c.addresses, fmt.Sprintf("%s.%d.%d:7400", r.network, subnet, i+1))
+	}
+	return c
+}
+
+// start starts the nodes with some numbers, or all without any.
+func (c storedCluster) start(t *testing.T, numbers ...int) []*phantomdb.Node {
+	t.Helper()
+	if numbers == nil {
+		numbers = []int{1, 2, 3}[:len(c.addresses)]
+	}
+	nodes, errs := make([]*phantomdb.Node, len(numbers)), make([]error, len(numbers))
 	var starting sync.WaitGroup
-	for i := range nodes { // concurrently: one alone has no majority
+	for i, number := range numbers { // concurrently: one alone has no majority
 		starting.Go(func() {
-			nodes[i], errs[i] = phantomdb.Start(within(t, time.Minute), phantomdb.Options{
-				Dir: filepath.Join(dir, fmt.Sprint("node", i+1)), Listen: fmt.Sprintf("%s.%d.%d:7400", r.network, total, i+1),
-				Buckets: 2, MemoryBytes: 256 << 20, ClockBound: 30 * time.Millisecond,
-			})
+			o := phantomdb.Options{
+				FS: c.fs, Dir: filepath.Join(c.dir, fmt.Sprint("node", number)), Listen: c.addresses[number-1],
+				Buckets: 2, MemoryBytes: 256 << 20, ClockBound: 30 * time.Millisecond, Logger: c.logger,
+			}
+			if c.hasMoved {
+				o.Join = c.addresses
+			}
+			nodes[i], errs[i] = phantomdb.Start(within(t, time.Minute), o)
 			if errs[i] == nil {
 				t.Cleanup(func() { _ = nodes[i].Close() })
 			}
@@ -97,7 +130,10 @@ func (r release) startStored(t *testing.T, total int) *phantomdb.Node {
 	}
 	starting.Wait()
 	require.NoError(t, errors.Join(errs...))
-	return nodes[total-1]
+	for _, n := range nodes {
+		require.Equal(t, c.format, n.Cluster().Format())
+	}
+	return nodes
 }
 
 func (r release) runScript(t *testing.T, n *phantomdb.Node, name string) string {
@@ -135,18 +171,16 @@ func (r release) requireAnswers(t *testing.T, n *phantomdb.Node) {
 }
 
 // Data directories and backups that a release wrote give the answers of that release, also to writes. A saga that the
-// release has left half-way is finished. Data of an earlier format is used before and after the format is raised.
+// release has left half-way is finished. Data that needs no migration is used before and after the format is raised.
 func TestDataOfReleases(t *testing.T) {
 	t.Parallel()
 	for _, r := range readReleases(t) {
 		for _, total := range []int{1, 3} {
 			t.Run(fmt.Sprintf("release=%s/nodes=%d", r.version, total), func(t *testing.T) {
 				t.Parallel()
-				n := r.startStored(t, total)
-				state, _ := n.Cluster().View()
-				require.Equal(t, r.format, state.Format)
+				n := r.unpackCluster(t, vfs.Default, t.TempDir(), total, total).start(t)[total-1]
 				finishSaga(t, n)
-				if r.format < meta.Format {
+				if n.Cluster().Format() < meta.Format {
 					r.raiseFormat(t, n)
 				}
 				r.requireAnswers(t, n)
@@ -158,7 +192,7 @@ func TestDataOfReleases(t *testing.T) {
 		t.Run(fmt.Sprintf("release=%s/backup", r.version), func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			unpack(t, r.file("backup.tar.gz"), dir)
+			unpack(t, r.file("backup.tar.gz"), vfs.Default, dir)
 			from, err := backup.Open(dir)
 			require.NoError(t, err)
 			defer from.Close()
@@ -172,8 +206,75 @@ func TestDataOfReleases(t *testing.T) {
 	}
 }
 
+// The cluster of a release migrates without a lost node. The node comes back later, and is then needed for the majority.
+func TestMigrationOfReleasesWithLostNode(t *testing.T) {
+	t.Parallel()
+	for _, r := range readReleases(t) {
+		if r.format >= meta.MinFormat {
+			continue
+		}
+		t.Run("release="+r.version, func(t *testing.T) {
+			c := r.unpackCluster(t, vfs.NewMem(), "/", 3, 4)
+			nodes := c.start(t, 2, 3)
+			finishSaga(t, nodes[0])
+			require.NoError(t, nodes[0].Close())
+			r.requireAnswers(t, c.start(t, 1)[0])
+		})
+	}
+}
+
+// The power fails on all nodes during the migration of a release, after each of its steps. The data is whole after the next start.
+// TestMigrationSurvivesCrashes in package cluster has a crash before each write.
+func TestMigrationOfReleasesAfterCrash(t *testing.T) {
+	t.Parallel()
+	for _, r := range readReleases(t) {
+		if r.format >= meta.MinFormat {
+			continue
+		}
+		for _, total := range []int{1, 3} {
+			t.Run(fmt.Sprintf("release=%s/nodes=%d", r.version, total), func(t *testing.T) {
+				disk := vfs.NewCrashableMem()
+				c := r.unpackCluster(t, disk, "/", total, 4+total)
+				// Each crash interrupts the start from the one before.
+				for _, message := range []string{"cluster: migrated the data directory", "cluster: migrated the cluster"} {
+					crash := &crashAtMessage{message: message, disk: disk}
+					c.fs, c.logger = disk, slog.New(crash)
+					for _, n := range c.start(t) {
+						require.NoError(t, n.Close())
+					}
+					require.NotNil(t, crash.survived, message)
+					disk = crash.survived
+				}
+				c.fs, c.logger = disk, nil
+				n := c.start(t)[total-1]
+				finishSaga(t, n)
+				r.requireAnswers(t, n)
+			})
+		}
+	}
+}
+
+// A crashAtMessage is a slog.Handler that keeps what a disk has synced when a message is first logged.
+type crashAtMessage struct {
+	message  string
+	disk     *vfs.MemFS
+	once     sync.Once
+	survived *vfs.MemFS
+}
+
+func (*crashAtMessage) Enabled(_ context.Context, l slog.Level) bool { return l >= slog.LevelInfo }
+func (c *crashAtMessage) WithAttrs([]slog.Attr) slog.Handler         { return c }
+func (c *crashAtMessage) WithGroup(string) slog.Handler              { return c }
+
+func (c *crashAtMessage) Handle(_ context.Context, r slog.Record) error {
+	if r.Message == c.message {
+		c.once.Do(func() { c.survived = c.disk.CrashClone(vfs.CrashCloneCfg{}) })
+	}
+	return nil
+}
+
 // raiseFormat raises the format, and requires that this changes neither the release's data nor a table that this version
-// wrote in the release's format.
+// wrote before.
 func (r release) raiseFormat(t *testing.T, n *phantomdb.Node) {
 	t.Helper()
 	db := n.Engine().DB()

@@ -150,6 +150,9 @@ func (n *Node) serveJoin(ctx context.Context, _ consensus.NodeID, req []byte) ([
 	if err != nil {
 		return nil, err
 	}
+	if n.isOldFormat(n.view.state.Load().Format) { // a refusal would be final
+		return nil, fmt.Errorf("cluster: %s: the cluster is migrating its storage format", serviceJoin)
+	}
 	var request uint64
 	switch j := c.(type) {
 	case *meta.Join:

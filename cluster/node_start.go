@@ -52,7 +52,7 @@ func (o *Options) checkCluster(ctx context.Context, id identity) error {
 }
 
 // startUp acquires an identity if the node has none, starts the Host, creates the meta group of a
-// new cluster, and starts the services and background tasks. It fails if the node was removed or its folder is a stale copy.
+// new cluster, migrates an old one, and starts the services and background tasks. It fails if the node was removed or its folder is a stale copy.
 func (n *Node) startUp(ctx context.Context) error {
 	if n.id.Request == 0 {
 		n.id.Request = rand.Uint64() | 1 // identifies the node until it has an id
@@ -84,6 +84,22 @@ func (n *Node) startUp(ctx context.Context) error {
 	if err := n.checkNotRunning(ctx); err != nil {
 		return err
 	}
+	if n.id.Joined && len(n.o.Join) > 0 {
+		n.background.Go(n.findMovedNodes)
+	}
+	n.migration.format.Store(n.id.Format)
+	hasOldDirectory := n.isOldFormat(max(n.id.Format, meta.FirstFormat))
+	migrates := hasOldDirectory || n.isOldFormat(n.view.state.Load().Format)
+	if migrates || len(n.outdatedNodes()) > 0 {
+		if err := n.openTransport(true); err != nil {
+			return err
+		}
+	}
+	if hasOldDirectory {
+		if err := n.migrateDirectory(ctx); err != nil {
+			return err
+		}
+	}
 	if err := n.startHost(); err != nil {
 		return err
 	}
@@ -97,11 +113,15 @@ func (n *Node) startUp(ctx context.Context) error {
 	n.carrier = piggyback.New(n.host.Epoch(), n.servePiggybacked)
 	n.registerServices()
 	n.background.Go(n.announceAddress)
-	if n.id.Joined && len(n.o.Join) > 0 {
-		n.background.Go(n.findMovedNodes)
-	}
-	n.background.Go(n.registerStart)
 	n.background.Go(n.followMetaGroup)
+	if migrates {
+		if err := n.migrateCluster(ctx); err != nil {
+			return err
+		}
+		n.logger.Info("cluster: migrated the cluster", "format", n.Format())
+	}
+	n.background.Go(n.watchOutdatedNodes)
+	n.background.Go(n.registerStart)
 	n.background.Go(n.reconcileReplicas)
 	n.background.Go(n.sendReports)
 	n.background.Go(n.abandonExpiredMerges)
@@ -138,7 +158,21 @@ func (n *Node) acquireIdentity(ctx context.Context) error {
 	return nil
 }
 
-// startHost opens the log, the stores and the transport, starts the Host, and closes n.opened.
+// openTransport opens the node's transport, with an outdatedFilter if isFiltered.
+func (n *Node) openTransport(isFiltered bool) error {
+	net, address, err := n.o.Wire.Open(n.id.Cluster, n.id.Node, n.resolveAddress)
+	if err != nil {
+		return fmt.Errorf("cluster: node %d: %w", n.id.Node, err)
+	}
+	n.net, n.address = net, address
+	if isFiltered {
+		n.net = outdatedFilter{net, n}
+	}
+	n.handle(serviceFormats, n.serveFormats)
+	return nil
+}
+
+// startHost opens the log, the stores and, unless it is open, the transport. It starts the Host, and closes n.opened.
 func (n *Node) startHost() (err error) {
 	disk := n.o.Disk
 	if disk == nil {
@@ -156,9 +190,10 @@ func (n *Node) startHost() (err error) {
 	if err != nil {
 		return fmt.Errorf("cluster: node %d: %w", n.id.Node, err)
 	}
-	n.net, n.address, err = n.o.Wire.Open(n.id.Cluster, n.id.Node, n.resolveAddress)
-	if err != nil {
-		return errors.Join(fmt.Errorf("cluster: node %d: %w", n.id.Node, err), log.Close())
+	if n.net == nil {
+		if err := n.openTransport(false); err != nil {
+			return errors.Join(err, log.Close())
+		}
 	}
 	n.logMarks.disk, n.logMarks.reported = disk, map[consensus.NodeID]raftlog.Mark{}
 	o := consensus.Options{Logger: n.o.Logger}
@@ -227,6 +262,11 @@ func (n *Node) registerServices() {
 	}
 }
 
+// initCommand returns the command by which the founder creates the cluster.
+func (n *Node) initCommand() *meta.Init {
+	return &meta.Init{Cluster: n.id.Cluster, Format: n.o.Format, Request: n.id.Request, Profile: n.o.Profile}
+}
+
 // registerStart records this start in the meta group, after creating the cluster if necessary, and
 // closes n.joined. If the group refuses the start, it stops the node.
 func (n *Node) registerStart() {
@@ -239,8 +279,7 @@ func (n *Node) registerStart() {
 		Cluster: n.id.Cluster, Node: n.id.Node, Epoch: n.host.Epoch(), Nonce: rand.Uint64(), Address: n.address, Profile: n.o.Profile,
 	}}
 	if n.isFounder() {
-		first := &meta.Init{Cluster: n.id.Cluster, Format: n.o.Format, Request: n.id.Request, Profile: n.o.Profile}
-		commands = append([]meta.Command{first}, commands...)
+		commands = append([]meta.Command{n.initCommand()}, commands...)
 	}
 	for _, c := range commands {
 		if _, err := n.Propose(n.ctx, c); err != nil {

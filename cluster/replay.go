@@ -8,6 +8,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/raftlog"
 	"github.com/phantomdb/phantomdb/consensus/transport"
@@ -17,8 +18,8 @@ import (
 const replayPatience = 10 * time.Second
 
 // Replay starts a node that reaches no other, and returns when its replicas have applied all entries of their logs, committed or not. That
-// saves what a survivor of a lost majority has. Options.Dir must be a copy: the directory must never join its cluster again. Options.Wire
-// and Options.Pool are ignored.
+// saves what a survivor of a lost majority has. Options.Dir must be a copy: the directory must never join its cluster again. Options.Wire,
+// Options.Pool and the formats of Options.Profile are ignored.
 func Replay(ctx context.Context, o Options) (*Node, error) {
 	id, err := readIdentity(o.FS, o.Dir)
 	if err != nil {
@@ -36,6 +37,7 @@ func Replay(ctx context.Context, o Options) (*Node, error) {
 	}
 	network := transport.NewNetwork(transport.NetworkOptions{})
 	o.Wire = &Sim{Network: network}
+	o.Profile.Formats = meta.Range{Min: meta.FirstFormat, Max: meta.Format} // a migration would wait for a majority
 	release := func() {
 		_ = network.Close() // it has carried nothing
 		o.Pool.Close()

@@ -13,8 +13,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
-// A cluster of the first format is upgraded node by node. Its format can be raised when all nodes
-// support the next one. From then on nodes with an older program are refused.
+// A cluster of format 6 is upgraded node by node. Its format can be raised when all nodes support the next one. From then on nodes with an
+// older program are refused.
 func TestRaise(t *testing.T) {
 	t.Parallel()
 	old := map[int]bool{1: true, 2: true, 3: true}
@@ -22,7 +22,7 @@ func TestRaise(t *testing.T) {
 		o.TCP = true
 		o.Node = func(i int, o *cluster.Options) {
 			if old[i] {
-				o.Profile.Formats = meta.Range{Min: 1, Max: 1}
+				o.Profile.Formats = release6
 			}
 		}
 	})
@@ -31,9 +31,9 @@ func TestRaise(t *testing.T) {
 	require.NoError(t, err)
 	put(t, l, id, "k", "v")
 	for i := 3; i >= 1; i-- {
-		err := l.Node(2).Raise(within(t, time.Minute), 2)
+		err := l.Node(2).Raise(within(t, time.Minute), meta.Format)
 		require.ErrorIs(t, err, meta.ErrFormat)
-		require.ErrorContains(t, err, "does not support format 2 (only 1 to 1): upgrade it")
+		require.ErrorContains(t, err, "does not support format 7 (only 1 to 6): upgrade it")
 		l.Crash(i)
 		old[i] = false
 		require.NoError(t, l.Start(within(t, time.Minute), i))
@@ -43,17 +43,17 @@ func TestRaise(t *testing.T) {
 		})
 	}
 	s, _ := l.Node(1).View()
-	require.EqualValues(t, 1, s.Format, "the format was raised without a request")
+	require.EqualValues(t, meta.MinFormat, s.Format, "the format was raised without a request")
 	for _, n := range l.Nodes() {
 		require.NoError(t, n.Joined(within(t, time.Minute)))
 	}
 	require.ErrorContains(t, l.Node(2).Raise(t.Context(), meta.Format+1), fmt.Sprint("expected at most ", meta.Format))
-	require.NoError(t, l.Node(2).Raise(within(t, time.Minute), 2))
-	await(t, l, "the format", func(s *meta.State) bool { return s.Format == 2 })
+	require.NoError(t, l.Node(2).Raise(within(t, time.Minute), meta.Format))
+	await(t, l, "the format", func(s *meta.State) bool { return s.Format == meta.Format })
 	put(t, l, id, "k", "w")
 
 	_, err = startNode(t, func(o *cluster.Options) {
-		o.Join, o.Profile.Formats = []string{l.Node(1).Address()}, meta.Range{Min: 1, Max: 1}
+		o.Join, o.Profile.Formats = []string{l.Node(1).Address()}, release6
 	})
 	require.ErrorIs(t, err, meta.ErrFormat)
 	require.ErrorContains(t, err, "upgrade the node's binary first")
@@ -71,7 +71,7 @@ func TestStaleReplicaRefusesNoFormat(t *testing.T) {
 		l := newCluster(t, 3, func(o *cluster.LocalOptions) {
 			o.Node = func(i int, o *cluster.Options) {
 				neverDead(i, o)
-				o.Format = 1
+				o.Format, o.Profile.Formats = 1, release3 // no later format has a command of its own
 			}
 		})
 		ctx, stale := within(t, time.Minute), l.Node(3)
@@ -97,20 +97,20 @@ func TestIdentityHasClusterFormat(t *testing.T) {
 		fs := []vfs.FS{vfs.NewMem(), vfs.NewMem()}
 		l := newCluster(t, 2, func(o *cluster.LocalOptions) {
 			o.FS = func(i int) (vfs.FS, string) { return fs[i-1], "node" }
-			o.Node = func(_ int, o *cluster.Options) { o.Format = 1 }
+			o.Node = func(_ int, o *cluster.Options) { o.Format = meta.MinFormat }
 		})
 		require.NoError(t, l.Node(1).Joined(within(t, time.Minute)))
 		for _, fs := range fs {
 			text, err := readTestFile(fs, "node/identity.json")
 			require.NoError(t, err)
-			require.Contains(t, text, `"Format": 1`)
+			require.Contains(t, text, `"Format": 6`)
 		}
-		require.NoError(t, l.Node(2).Raise(within(t, time.Minute), 2))
-		await(t, l, "the format", func(s *meta.State) bool { return s.Format == 2 })
+		require.NoError(t, l.Node(2).Raise(within(t, time.Minute), meta.Format))
+		await(t, l, "the format", func(s *meta.State) bool { return s.Format == meta.Format })
 		for _, fs := range fs {
 			text, err := readTestFile(fs, "node/identity.json")
 			require.NoError(t, err)
-			require.Contains(t, text, `"Format": 2`, "the node uses a format that its identity does not have")
+			require.Contains(t, text, `"Format": 7`, "the node uses a format that its identity does not have")
 			require.Contains(t, text, `"Joined": true`)
 		}
 	})

@@ -32,6 +32,7 @@ const (
 	kindRejoin
 	kindSplitJournal
 	kindSetReplicas
+	kindMigrate
 )
 
 // commandFormats names the cluster format that introduced a command, for those after 0.1.0.
@@ -40,6 +41,7 @@ var commandFormats = map[byte]uint64{
 	kindRejoin:       2,
 	kindSplitJournal: 3,
 	kindSetReplicas:  4,
+	kindMigrate:      7,
 }
 
 // newCommand returns a zero command of a kind, or nil if the kind is unknown.
@@ -75,6 +77,8 @@ func newCommand(kind byte) Command {
 		return new(SplitJournal)
 	case kindSetReplicas:
 		return new(SetReplicas)
+	case kindMigrate:
+		return new(Migrate)
 	}
 	return nil
 }

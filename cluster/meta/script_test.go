@@ -28,7 +28,7 @@ import (
 //	report shard=2 version=9 members=(1@1,2@3l) [generation=1] [span=(a,k)]
 //	want shard=2 want=5
 //	begin shard=2 kind=swap [from=1] [to=2] | end shard=2 move=1
-//	raise format=2
+//	raise format=2 | migrate from=1 to=7
 //	restart                  load the stored records into a new machine
 //	show
 func TestScripts(t *testing.T) {
@@ -231,6 +231,8 @@ func parseCommand(t testing.TB, d *datadriven.TestData) meta.Command {
 		}
 	case "raise":
 		return &meta.Raise{Format: id("format")}
+	case "migrate":
+		return &meta.Migrate{From: id("from"), To: id("to")}
 	case "end":
 		return &meta.End{Shard: shard, Move: id("move")}
 	}
