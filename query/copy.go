@@ -311,7 +311,7 @@ func (c *Copy) bindLookups(ctx context.Context, schema *catalog.Schema) error {
 func (c *Copy) evalScalar(ctx context.Context, q *plannedQuery, args ...value.Value) (value.Value, error) {
 	s := c.s
 	args = append(slices.Clip(args), s.factValues(q.Facts)...)
-	rows, err := c.st.rowSource(s.block.tx, nil).RunQuery(ctx, q.program, args, value.NewTimestamp(s.block.began.UTC().UnixMicro()), nil)
+	rows, err := c.st.rowSource(s.block.tx).RunQuery(ctx, q.program, args, value.NewTimestamp(s.block.began.UTC().UnixMicro()), nil)
 	if err != nil {
 		return value.Value{}, err
 	}

@@ -46,7 +46,7 @@ func (c *Copy) maybeBeginFrozenLoad(ctx context.Context) error {
 	// The snapshot must move past the load, and the rows have no command number.
 	isPinned := (s.block.has(readTables) && s.block.mode.isolation == "repeatable read") || slices.ContainsFunc(s.suspended, (*suspendedQuery).reads)
 	mayAttach := !isPinned && s.block.loads.IsEmpty() && len(s.block.savepoints) == 0
-	if !isExclusive || !mayAttach || !bulk.IsLoadable(r, c.table) {
+	if !isExclusive || !mayAttach || !bulk.IsLoadable(c.table) {
 		return nil
 	}
 	hasRows, err := rowwriter.MayHaveRows(ctx, r, tx, c.table)

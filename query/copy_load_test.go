@@ -8,8 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest"
@@ -96,25 +94,10 @@ func copyBeside(t *testing.T, s *query.Session, sql string, other *query.Session
 	})
 }
 
-// A load does not end in another table that has taken the name of its own. That table would get the OID of the first.
-func TestLoadOfReplacedTable(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		e := bootWithoutTableLocks(t, 1, 1).Engines[0]
-		s, other := e.Session(), e.Session()
-		defer s.Close(t.Context())
-		defer other.Close(t.Context())
-		play(t, s, []step{{"create table t (a int)", nil}})
-		err := copyBeside(t, s, "copy t from stdin", other, []step{{"alter table t rename to u", nil}, {"create table t (a int)", nil}})
-		play(t, other, []step{{"select count(distinct oid) from pg_class where relname in ('t', 'u')", []string{"2"}}})
-		require.Equal(t, sqlstate.ObjectInUse, sqlstate.Of(err))
-		require.NoError(t, copyBeside(t, s, "copy t from stdin", other, []step{{"truncate t", nil}}), "only the ID has changed")
-	})
-}
-
 // COPY WITH (FREEZE) is a part of its transaction. After TRUNCATE it is a load, also if the transaction has other writes.
 func TestFrozenRowsBelongToTheirTransaction(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e, analyze := bootAnalyzed(t, meta.Format)
+		e, analyze := bootAnalyzed(t)
 		s, other := e.Session(), e.Session()
 		defer s.Close(t.Context())
 		defer other.Close(t.Context())
@@ -154,10 +137,10 @@ func TestFrozenRowsBelongToTheirTransaction(t *testing.T) {
 	})
 }
 
-// ADD PRIMARY KEY copies only a few large rows at a time. In the first format a transaction cannot exceed its memory.
+// ADD PRIMARY KEY copies only a few large rows at a time.
 func TestAddPrimaryKeyToLargeRows(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = meta.FirstFormat })
+		w := boot(t, 1, 1)
 		c, err := txn.NewClient(w.Node(1), w.Participants[0], txn.ClientOptions{Level: txn.Serializable, MaxBytes: 5 << 20})
 		require.NoError(t, err)
 		e, err := query.New(w.Node(1), c, query.Options{Buckets: 1})

@@ -130,10 +130,6 @@ func (c *Copy) writeBatch(ctx context.Context, rows [][]value.Value) error {
 		}
 	}
 	c.wrote = true
-	rows, err := c.s.engine.runner.ToStoredForm(rows)
-	if err != nil {
-		return err
-	}
 	w := &c.writer
 	if c.load == nil {
 		if err := catalog.HoldTableVersion(c.s.block.tx, c.table); err != nil { // before the transaction has a later timestamp

@@ -17,16 +17,13 @@ import (
 
 // bootAnalyzed boots a node. analyze runs ANALYZE of table t, and reports whether
 // that has scanned the table.
-func bootAnalyzed(t *testing.T, format uint64) (e *query.Engine, analyze func() (s *catalog.Statistics, scanned bool)) {
+func bootAnalyzed(t *testing.T) (e *query.Engine, analyze func() (s *catalog.Statistics, scanned bool)) {
 	var scans atomic.Int64
-	e = bootWith(t, 1, 2, func(o *cluster.Options) { o.Format = format }, func(o *txn.Options) {
+	e = bootWith(t, 1, 2, func(*cluster.Options) {}, func(o *txn.Options) {
 		scan := o.Programs["query.analyze"]
 		o.Programs["query.analyze"] = func(ctx context.Context, rows *txn.Rows, arg []byte) ([]byte, error) {
 			scans.Add(1)
 			return scan(ctx, rows, arg)
-		}
-		if format < 3 {
-			delete(o.Programs, "query.fingerprint")
 		}
 	}).Engines[0]
 	return e, func() (*catalog.Statistics, bool) {
@@ -41,7 +38,7 @@ const loadWide = "insert into t select i, nullif(i % 7, 0), repeat('x', 250) || 
 
 func TestAnalyzeAfterLoadReadsNoRows(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e, analyze := bootAnalyzed(t, 3)
+		e, analyze := bootAnalyzed(t)
 		s := e.Session()
 		play(t, s, []step{{"create table t (a int primary key, b numeric, c text)", nil}, {"create index on t (b)", nil}, {loadWide, nil}})
 		loaded, scanned := analyze()
@@ -64,7 +61,7 @@ func TestAnalyzeAfterLoadReadsNoRows(t *testing.T) {
 func TestAnalyzeSeesChangesSinceLoad(t *testing.T) {
 	slowtest.Mark(t)
 	virtualtime.Test(t, func(t *testing.T) {
-		e, analyze := bootAnalyzed(t, 3)
+		e, analyze := bootAnalyzed(t)
 		s := e.Session()
 		for _, changes := range [][]step{
 			{{"update t set b = 100 where a = 7", nil}},
@@ -97,19 +94,8 @@ func TestAnalyzeSeesChangesSinceLoad(t *testing.T) {
 
 func TestLoadKeepsNoSampleThatExceedsItsMemory(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e, analyze := bootAnalyzed(t, 3)
+		e, analyze := bootAnalyzed(t)
 		e.KeepSorted(4 << 20)
-		play(t, e.Session(), []step{{"create table t (a int, b int, c text)", nil}, {loadWide, nil}})
-		statistics, scanned := analyze()
-		require.True(t, scanned)
-		require.EqualValues(t, 4_500, statistics.Rows)
-	})
-}
-
-// Nodes of 0.2.0 cannot tell whether a table is unchanged.
-func TestAnalyzeAfterLoadInFormat2(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		e, analyze := bootAnalyzed(t, 2)
 		play(t, e.Session(), []step{{"create table t (a int, b int, c text)", nil}, {loadWide, nil}})
 		statistics, scanned := analyze()
 		require.True(t, scanned)

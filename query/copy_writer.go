@@ -85,11 +85,7 @@ func (c *Copy) writeRow(ctx context.Context, row []value.Value, line int) (isPen
 	} else {
 		ctx = c.writing(ctx)
 	}
-	stored, err := c.s.engine.runner.ToStoredForm([][]value.Value{row})
-	if err == nil {
-		err = w.writeRow(ctx, stored)
-	}
-	if err != nil {
+	if err := w.writeRow(ctx, [][]value.Value{row}); err != nil {
 		return false, w.withEarlierError(ctx, c.FailAt("line "+strconv.Itoa(line), err))
 	}
 	return c.result.Changed > before, nil

@@ -11,8 +11,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
@@ -178,35 +176,6 @@ func TestAddConstraintWithConcurrentWriters(t *testing.T) {
 			work.Wait()
 			play(t, s, []step{{"drop table t, p", nil}})
 		}
-	})
-}
-
-// In a cluster that nodes of an earlier version can join, no table gets constraints that these would not enforce, or is in a schema
-// that they would not find.
-func TestConstraintsAndSchemasNeedFormat(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWith(t, 1, 0, func(o *cluster.Options) { o.Format = meta.FirstFormat })
-		s := w.Engines[0].Session()
-		defer s.Close(t.Context())
-		play(t, s, []step{
-			{"create table p (id int primary key)", nil},
-			{"create table c (id int check (id > 0))", []string{"!0A000"}},
-			{"create table c (id int references p)", []string{"!0A000"}},
-			{"alter table p add check (id > 0)", []string{"!0A000"}},
-			{"alter table p add column a int references p", []string{"!0A000"}},
-			{"create table c (id int)", nil},
-			{"begin", nil},
-			{"alter table c add foreign key (id) references p", []string{"!0A000"}},
-			{"rollback", nil},
-			{"insert into c values (-1)", nil},
-			{"create schema app", []string{"!0A000"}},
-			{"create view v as select 1 as one", []string{"!0A000"}},
-			{"create schema if not exists public", nil},
-			{"comment on schema public is 'all'", []string{"!0A000"}},
-			{"drop schema public cascade", []string{"!0A000"}},
-			{"set search_path to app, public", nil},
-			{"select * from public.c", []string{"-1"}},
-		})
 	})
 }
 

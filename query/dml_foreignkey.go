@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
@@ -159,7 +158,7 @@ func (f *foreignKeys) addReferences(ctx context.Context, t *catalog.Table, old, 
 			return err
 		}
 		v := foreignKeyValue{values: pickColumns(next, k.Columns)}
-		v.row = f.referencedRow(c, v.values)
+		v.row = c.referencedKey(v.values)
 		c.add(v)
 		if len(c.keys) < c.lookupAt || f.isDeferred(c.Referrer) {
 			continue
@@ -172,10 +171,8 @@ func (f *foreignKeys) addReferences(ctx context.Context, t *catalog.Table, old, 
 	return nil
 }
 
-// addRemovedKeys queues the checks for the referenced keys that a row loses by a delete or an update. If the primary key is
-// among them and checks may take no locks, it deletes the row's existence key, so that transactions that refer to the row conflict.
+// addRemovedKeys queues the checks for the referenced keys that a row loses by a delete or an update.
 func (f *foreignKeys) addRemovedKeys(ctx context.Context, t *catalog.Table, row changedRow, moves bool) error {
-	released := false
 	for _, r := range enforcedReferences(f.schema, t) {
 		if f.ignores(t, r.ReferencedSide()) {
 			continue
@@ -190,16 +187,6 @@ func (f *foreignKeys) addRemovedKeys(ctx context.Context, t *catalog.Table, row 
 		v, event := foreignKeyValue{row: storageKey(t, r.Index, old), values: pickColumns(old, r.Referenced)}, keyDeleted
 		if next != nil {
 			v.next, event = pickColumns(next, r.Referenced), keyUpdated
-		}
-		if r.Index == 0 && !released && !f.session.engine.parents.AllChecksLock(ctx) {
-			released = true
-			err := f.tx.Delete(catalog.ExistenceKey(v.row))
-			if err == nil {
-				err = f.tx.Stream(ctx)
-			}
-			if err != nil {
-				return err
-			}
 		}
 		c, err := f.queuedCheck(ctx, r, event)
 		if err != nil {
@@ -338,14 +325,6 @@ func (c *foreignKeyCheck) referencedValues(values []value.Value) []value.Value {
 	return key
 }
 
-// referencedRow is referencedKey for a new reference.
-func (f *foreignKeys) referencedRow(c *foreignKeyCheck, values []value.Value) string {
-	if c.needsTrimming(values) && f.tx.Format() < meta.FormatWholeTypes { // older nodes would not find this row from its key
-		return ""
-	}
-	return c.referencedKey(values)
-}
-
 // parentKey is a consistency.ParentKey. It accepts any row whose parent depends on the time zone of the session that wrote it.
 func parentKey(s *catalog.Schema, k catalog.Referrer, row []value.Value) (key string, refers bool) {
 	if refers, err := refersToRow(k.From, k.ForeignKey, row); !refers {
@@ -363,16 +342,6 @@ func parentKey(s *catalog.Schema, k catalog.Referrer, row []value.Value) (key st
 // compare in the type of the key.
 func (c *foreignKeyCheck) ignoresBlanks(i int) bool {
 	return plan.IsChar(c.referenced.Columns[c.Referenced[i]].Type) && !plan.IsChar(c.From.Columns[c.Columns[i]].Type)
-}
-
-// needsTrimming reports whether values of the referencing columns have trailing blanks that the foreign key ignores.
-func (c *foreignKeyCheck) needsTrimming(values []value.Value) bool {
-	for i, v := range values {
-		if c.ignoresBlanks(i) && strings.HasSuffix(v.Text(), " ") {
-			return true
-		}
-	}
-	return false
 }
 
 // convertExactly converts a value to a kind. It returns false if there is no equal value of that kind.

@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
 	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
@@ -204,7 +203,7 @@ func (s *keyStatement) findReferenced(ctx context.Context) (*Result, error) {
 	tx := s.f.tx
 	for {
 		r, err := s.run(ctx, "select * from "+s.valuesSQL()+" where exists (select from "+s.targetSQL()+" where "+s.matchSQL()+")")
-		if err != nil || len(r.Rows) == 0 || tx.Format() < meta.FormatLockModes {
+		if err != nil || len(r.Rows) == 0 {
 			return r, err
 		}
 		_, err = s.run(ctx, "select from "+s.targetSQL()+", "+s.valuesSQL()+" where "+s.matchSQL()+" limit 1 for key share of "+syntax.QuoteName(s.c.From.Name))
@@ -412,9 +411,6 @@ func (f *foreignKeys) refuseReferencedByScan(ctx context.Context, c *foreignKeyC
 
 // awaitReferrer waits for a transaction that is deleting the referring row at a key, and reports whether the row is still there.
 func (f *foreignKeys) awaitReferrer(ctx context.Context, key string) (stays bool, err error) {
-	if f.tx.Format() < meta.FormatLockModes {
-		return true, nil
-	}
 	err = lockwait.Await(ctx, func(ctx context.Context) error {
 		exists, err := f.tx.LockExisting(ctx, []string{key})
 		stays = err == nil && exists[0]

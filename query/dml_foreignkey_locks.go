@@ -17,9 +17,6 @@ import (
 // A transaction that refers to a key locks it FOR KEY SHARE, with the request that looks it up. One that removes a key locks it FOR UPDATE,
 // and at READ COMMITTED searches for referring rows at a later snapshot. At higher levels its snapshot stays, so its commit validates that
 // search.
-//
-// Before format 4 there are no such locks. A transaction that refers to a row holds a key that changes when the row is removed: see
-// catalog.ExistenceKey. One that removes a row writes that key, and validates its search. So the one that commits last fails.
 
 // useTable locks a table that a check or an action will use.
 func (f *foreignKeys) useTable(ctx context.Context, t *catalog.Table, mode lock.Mode) error {
@@ -66,14 +63,10 @@ func (f *foreignKeys) lookUp(ctx context.Context, checks []*foreignKeyCheck, key
 	switch {
 	case len(keys) == 0:
 		return nil, nil
-	case f.validates: // before format 4 the transaction is strict, and so holds what it reads
+	case f.validates:
 		err = read()
 	case checks[0].event != keyReferenced: // the transaction has written the keys itself
 		err = f.tx.ReadUnvalidated(read)
-	case !f.session.engine.parents.ChecksLock(f.tx):
-		if err = f.holdExistence(checks); err == nil { // before the lookup, which can move the read timestamp
-			err = f.tx.ReadUnvalidated(read)
-		}
 	case f.session.holder.KeyShares+len(keys) > maxKeyShares:
 		err = f.readUnderShareLocks(ctx, checks, read)
 	default:
@@ -97,7 +90,7 @@ func (f *foreignKeys) whileLockingParents(ctx context.Context, c *binder.Change,
 		return write()
 	}
 	s := f.session
-	if s.engine.runner.IsSingleNode() || s.engine.leadsAllRows() || s.holder.KeyShares > maxKeyShares/2 || !s.engine.parents.ChecksLock(f.tx) {
+	if s.engine.runner.IsSingleNode() || s.engine.leadsAllRows() || s.holder.KeyShares > maxKeyShares/2 {
 		return write()
 	}
 	var keys []string
@@ -120,20 +113,6 @@ func (f *foreignKeys) whileLockingParents(ctx context.Context, c *binder.Change,
 	before := f.tx.Locks()
 	defer func() { s.holder.KeyShares += f.tx.Locks() - before }()
 	return f.tx.WhileLockingExisting(ctx, slices.DeleteFunc(keys, func(key string) bool { return key == "" }), write)
-}
-
-// holdExistence makes the commit fail if a key of some checks is removed.
-func (f *foreignKeys) holdExistence(checks []*foreignKeyCheck) (err error) {
-	for _, c := range checks {
-		for i := 0; err == nil && i < len(c.keys); i++ {
-			if key := c.keys[i].row; key != "" && c.Index == 0 {
-				err = f.tx.Hold(catalog.ExistenceKey(key))
-			} else if key != "" {
-				err = f.tx.Hold(key)
-			}
-		}
-	}
-	return err
 }
 
 // readUnderShareLocks calls read when no other transaction can change the referenced tables of some checks.
@@ -159,7 +138,7 @@ func (f *foreignKeys) readUnderShareLocks(ctx context.Context, checks []*foreign
 // excludeReferrers keeps other transactions from referring to the removed keys of a check, and takes a snapshot with those that have done
 // so. It returns false if it cannot: the commit must then validate the search for referring rows.
 func (f *foreignKeys) excludeReferrers(ctx context.Context, c *foreignKeyCheck) (bool, error) {
-	if !f.tx.PerStatement() || !f.session.engine.parents.AllChecksLock(ctx) {
+	if !f.tx.PerStatement() {
 		return false, nil
 	}
 	if c.event == keyReferenced { // the rows to find are those of this transaction

@@ -89,7 +89,7 @@ func (c *foreignKeyCheck) reroute(ctx context.Context, f *foreignKeys, r catalog
 		if err != nil {
 			return err
 		}
-		v.row = f.referencedRow(next, v.values)
+		v.row = next.referencedKey(v.values)
 		next.add(v)
 	}
 	return nil

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -101,52 +99,6 @@ func transact(t *testing.T, s *query.Session, level string, list ...string) bool
 		assert.Contains(t, []sqlstate.Code{sqlstate.SerializationFailure, sqlstate.ForeignKeyViolation, sqlstate.UniqueViolation, sqlstate.DeadlockDetected}, sqlstate.Of(err), "%v", err)
 	}
 	return err == nil
-}
-
-// Without row locks for foreign keys, of two transactions that break one together the last to commit fails, on each isolation level. An
-// UPDATE of other columns conflicts with neither.
-func TestForeignKeyConflicts(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWithoutTableLocks(t, 2, 2)
-		s, other := w.Engines[0].Session(), w.Engines[1].Session()
-		defer s.Close(t.Context())
-		defer other.Close(t.Context())
-		id := 0
-		for _, to := range []string{"p", "p (u)"} {
-			for _, index := range []string{"create index on c (p)", "select"} {
-				play(t, s, []step{
-					{"create table p (id int primary key, u int unique, n int)", nil},
-					{"create table c (id int primary key, p int references " + to + ", n int)", nil},
-					{index, nil},
-					{"insert into p select i, i, 0 from generate_series(1, 99) i", nil},
-					{"insert into c select i, i from generate_series(90, 99) i", nil},
-				})
-				for _, level := range []string{"repeatable read", "serializable"} {
-					for _, c := range []struct {
-						own, others string
-						fails       bool
-					}{
-						{"insert into c values ($, $)", "update p set n = n + 1", false},
-						{"insert into c values ($, $)", "delete from p where id = $", true},
-						{"insert into c values ($, $)", "update p set id = -id, u = -u where id = $", true},
-						{"delete from p where id = $", "insert into c values ($, $)", true},
-						{"update p set id = -id, u = -u where id = $", "insert into c values ($, $)", true},
-					} {
-						id = id%80 + 1
-						own, others := strings.ReplaceAll(c.own, "$", strconv.Itoa(id)), strings.ReplaceAll(c.others, "$", strconv.Itoa(id))
-						play(t, s, []step{{"begin isolation level " + level, nil}, {own, nil}})
-						play(t, other, []step{{others, nil}})
-						_, err := s.Run(t.Context(), "commit")
-						require.Equal(t, c.fails, err != nil, "%s to %s, then %s; %s: %v", own, to, others, level, err)
-						if c.fails {
-							require.Equal(t, sqlstate.SerializationFailure, sqlstate.Of(err), "%v", err)
-						}
-					}
-				}
-				play(t, s, []step{{"drop table c, p", nil}})
-			}
-		}
-	})
 }
 
 // Rows can refer to those that another part of the statement writes, however many there are.

@@ -108,7 +108,7 @@ func (f *foreignKeys) keepMissingInZone(ctx context.Context, c *foreignKeyCheck)
 					return err
 				}
 			}
-			if row := f.referencedRow(checks[at], values); row != "" {
+			if row := checks[at].referencedKey(values); row != "" {
 				candidates[i] = append(candidates[i], candidate{checks[at], row})
 				checks[at].add(foreignKeyValue{row: row})
 			}

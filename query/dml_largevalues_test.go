@@ -7,13 +7,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -39,12 +37,6 @@ func (w *testCluster) pieces(t *testing.T) (n int) {
 		return nil
 	}))
 	return n
-}
-
-// whole reports whether the cluster keeps large values in pieces. One that was made by an older release does not.
-func (w *testCluster) whole() bool {
-	s, _ := w.Node(1).View()
-	return s.Format >= meta.FormatLargeValues
 }
 
 // letters is a text of so many bytes whose parts are all different.
@@ -76,9 +68,7 @@ func TestLargeValues(t *testing.T) {
 		run("insert into t values (1, $1, 1, null), (2, $2, 2, '\\x00ff'), (3, 'short', 3, null)", value.NewText(long), value.NewText(other))
 		want := func(n int) {
 			t.Helper()
-			if w.whole() {
-				require.Equal(t, n, w.pieces(t))
-			}
+			require.Equal(t, n, w.pieces(t))
 		}
 		want(4)
 		check := func() {
@@ -148,11 +138,6 @@ func TestValueOf17MiB(t *testing.T) {
 		require.NoError(t, err)
 		text := letters(17 << 20)
 		_, err = s.Run(t.Context(), "insert into t values (1, $1)", value.NewText(text))
-		if !w.whole() {
-			require.Equal(t, sqlstate.ProgramLimit, sqlstate.Of(err), "%v", err)
-			require.ErrorContains(t, err, "row of 178257")
-			return
-		}
 		require.NoError(t, err)
 		r, err := s.Run(t.Context(), "select b from t")
 		require.NoError(t, err)

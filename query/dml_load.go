@@ -59,9 +59,9 @@ func (w *writer) loadRows(rows [][]value.Value) error {
 }
 
 // canBulkLoad reports whether a statement that writes many rows can be a load. The transaction must have written nothing except other
-// loads, and have no savepoints. Before format 4 it must not have locked tables either, for which publishing the load would wait.
+// loads, and have no savepoints.
 func (s *Session) canBulkLoad(ctx context.Context, t *catalog.Table) (bool, error) {
-	if s.block.tx != nil && (s.block.has(lockedTables) || s.block.tx.Wrote("", "") || len(s.block.savepoints) > 0) || !s.isShared(t) {
+	if (s.block.tx != nil && (s.block.tx.Wrote("", "") || len(s.block.savepoints) > 0)) || !s.isShared(t) {
 		return false, nil
 	}
 	if slices.ContainsFunc(s.suspended, (*suspendedQuery).reads) { // a load has no command number, and may be written at any time

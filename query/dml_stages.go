@@ -41,7 +41,7 @@ func (s *stageRunner) run(ctx context.Context, q *plannedQuery, params []value.V
 		rows, err = s.st.evalRowPlan(ctx, rowsource.Transaction{Tx: s.tx, Before: s.st.readsBefore()}, q.rowPlan, params, s.now)
 	}
 	if errors.Is(err, exec.ErrNeedsProgram) {
-		from := s.st.rowSource(s.tx, params)
+		from := s.st.rowSource(s.tx)
 		if q.program.NeedsSpools(true) {
 			from.Spools = s.st.sharedSpools()
 		}
@@ -49,9 +49,6 @@ func (s *stageRunner) run(ctx context.Context, q *plannedQuery, params []value.V
 	}
 	if err == nil && s.st.verify {
 		err = s.st.verifyResult(ctx, s.tx, q, params, s.now, rows)
-	}
-	if err == nil {
-		rows, err = s.st.session.engine.runner.ToStoredForm(rows)
 	}
 	if err != nil || len(rows) == 0 {
 		return nil, err
@@ -76,14 +73,7 @@ func (s *stageRunner) fireBefore(ctx context.Context, versions changedRow) (proc
 	if c := s.change; c.Merges != nil {
 		firing = firing.only(c.Table.TriggersFor(versions.event(), true, true, c.Sets))
 	}
-	if proceeds, err := firing.fireBefore(ctx, versions); !proceeds {
-		return false, err
-	}
-	stored, err := s.st.session.engine.runner.ToStoredForm([][]value.Value{versions.after})
-	if err == nil {
-		copy(versions.after, stored[0])
-	}
-	return err == nil, err
+	return firing.fireBefore(ctx, versions)
 }
 
 // runCompletion replaces the row of a batch by the result of its plan after the BEFORE triggers.

@@ -176,14 +176,10 @@ func (w *writer) appendOldKey(keys []string, row []value.Value) []string {
 
 // addNext takes a row of a source that is still running.
 func (w *writer) addNext(ctx context.Context, row []value.Value) error {
-	stored, err := w.st.session.engine.runner.ToStoredForm([][]value.Value{row})
-	if err != nil {
-		return err
-	}
-	if w.router == nil && w.change.Old && !w.change.Once && w.isRepeated(stored[0]) {
+	if w.router == nil && w.change.Old && !w.change.Once && w.isRepeated(row) {
 		return nil
 	}
-	return w.writeRow(ctx, stored)
+	return w.writeRow(ctx, [][]value.Value{row})
 }
 
 // isRepeated reports whether the source has returned the old version of a row before.

@@ -94,8 +94,6 @@ type Engine struct {
 	largeShards atomic.Pointer[map[meta.ShardID]examination]
 	// shardBytes is the size limit of the last call of Maintain.
 	shardBytes atomic.Int64
-	// dividesBuckets says whether the format has permitted that call to split a hash bucket.
-	dividesBuckets atomic.Bool
 
 	// retainedMemory and messageMemory limit the sessionMemory of all sessions.
 	retainedMemory, messageMemory *exec.Memory
@@ -106,7 +104,6 @@ type Engine struct {
 	sequences                     *sequence.Cache
 	rows                          rowwriter.Writer
 	advisory                      *advisory.Manager
-	parents                       *tablelock.ParentLocks
 	// notifications is the node's queue for LISTEN and NOTIFY.
 	notifications *notify.Queue
 	logins        acl.Logins
@@ -164,7 +161,7 @@ func New(n *cluster.Node, c *txn.Client, o Options) (*Engine, error) {
 	e.advisory = advisory.NewManager(e.runner)
 	e.notifications = notify.NewQueue(e.runner)
 	e.sequences = sequence.NewCache(e.runner, e.sequenceKeys)
-	e.parents = tablelock.NewParentLocks(e.runner)
+	tablelock.AnswerChecksTopic(e.runner)
 	e.sessions = monitor.NewSessions(e.runner, e.advisory)
 	e.admission = e.newAdmissionQueue()
 	tablelock.Serve(e.runner, e.gatesOf)

@@ -213,23 +213,6 @@ func TestClosedSessionsAreReleased(t *testing.T) {
 	})
 }
 
-// A node that does not know yet that the cluster's format was raised does not confuse databases.
-func TestConnectBeforeNodeKnowsFormat(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWith(t, 1, 0, func(o *cluster.Options) { o.Format = meta.FirstFormat })
-		play(t, enter(t, w.Engines[0], "shop").Session, []step{{"create table t (a int)", nil}})
-		require.NoError(t, w.Clients[0].Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
-			d, err := catalog.CreateDirectory(t.Context(), tx)
-			if err == nil {
-				_, _, err = d.Create(t.Context(), tx, catalog.Database{Name: "shop"})
-			}
-			return err
-		}))
-		play(t, enter(t, w.Engines[0], "shop").Session, []step{{"select * from t", []string{"!42P01"}}})
-		play(t, enter(t, w.Engines[0], "phantom").Session, []step{{"select * from t", nil}})
-	})
-}
-
 func TestAlterDatabase(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w := boot(t, 2, 0)
@@ -282,31 +265,20 @@ func TestUnknownDatabases(t *testing.T) {
 	})
 }
 
-// A cluster that had one database for all names keeps doing so until its format is raised. Then its tables are in the first database, and
-// no empty one takes a name that they may have had.
+// A cluster that had one database for all names has its tables in the first database, and no empty one takes a name that they may have had.
 func TestUpgradedSingleDatabaseCluster(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWith(t, 2, 0, func(o *cluster.Options) { o.Format = meta.FirstFormat })
-		s := enter(t, w.Engines[0], "production")
-		play(t, s.Session, []step{
-			{"create table t (a int primary key)", nil}, {"create database test", []string{"!0A000"}}, {"alter system set unknown_databases = refused", []string{"!0A000"}},
-			{"select current_database()", []string{"production"}}, {"select datname from pg_database", []string{"production"}}, {"show unknown_databases", []string{"shared"}},
-		})
-		play(t, enter(t, w.Engines[1], "staging").Session, []step{{"select count(*) from t", []string{"0"}}, {"create table u (a int)", nil}, {"drop table u", nil}, {"analyze t", nil}})
-		require.Empty(t, s.notices)
-		require.NoError(t, w.Clients[0].Run(t.Context(), txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) error {
-			rows, err := tx.Scan(t.Context(), catalog.Home, catalog.First.Span().Start, 0)
-			require.Empty(t, rows, "keys that no release before has read")
+		w := boot(t, 2, 0)
+		_, err := w.Node(1).CreateShard(t.Context(), cluster.ShardSpec{Span: meta.Span{Start: catalog.Home, End: catalog.Prefix}})
+		require.NoError(t, err)
+		w.ChangeCatalog(t, func(tx *txn.Tx, schema *catalog.Schema) error { // like 0.1.0, which has no list of databases
+			_, err := schema.CreateNamespace(tx, catalog.Namespace{Name: "used"})
 			return err
-		}))
-		require.NoError(t, w.Node(1).Raise(t.Context(), 2))
-		for i := range w.Engines {
-			_, err := w.Node(i+1).Await(t.Context(), func(s *meta.State) bool { return s.Format == 2 })
-			require.NoError(t, err)
-		}
+		})
+		play(t, w.Engines[0].Session(), []step{{"create table t (a int primary key)", nil}})
 
 		require.Contains(t, refusalToEnter(t, w.Engines[0], "production").Detail, `"phantom"`)
-		s = enter(t, w.Engines[0], "phantom")
+		s := enter(t, w.Engines[0], "phantom")
 		play(t, s.Session, []step{
 			{"select count(*) from t", []string{"0"}}, {"select datname from pg_database", []string{"phantom"}},
 			{"drop database staging", []string{"!3D000"}}, {"drop database if exists production", nil}, {"select count(*) from t", []string{"0"}},

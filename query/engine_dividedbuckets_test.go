@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
@@ -94,23 +93,19 @@ func TestStatementsOnDividedBuckets(t *testing.T) {
 // All rows have one tenant with a long name, and so are in one bucket.
 func TestLargeBucketIsSplit(t *testing.T) {
 	slowtest.Mark(t)
-	for format, isSplit := range map[uint64]bool{meta.FormatDividedBuckets - 1: false, meta.FormatDividedBuckets: true} {
-		t.Run(fmt.Sprint("format=", format), func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
-				w := bootWith(t, 1, 0, func(o *cluster.Options) { o.Format = format })
-				s := w.Engines[0].Session()
-				defer s.Close(t.Context())
-				play(t, s, []step{
-					{"create table t (tenant text, id int, v text, primary key (tenant, id))", nil},
-					{"insert into t select repeat('t', 60), g, (select string_agg(md5((g * 40 + i)::text), '') from generate_series(1, 40) i) from generate_series(1, 3200) g", nil},
-				})
-				for range 8 {
-					require.NoError(t, w.Engines[0].Maintain(t.Context(), 1<<18))
-					time.Sleep(time.Second) // of virtual time, for the new shards to get their leases
-				}
-				require.Equal(t, isSplit, len(w.Node(1).Parts(meta.Span{Start: catalog.Prefix})) > 4)
-				play(t, s, []step{{"select count(*), sum(length(v)) from t", []string{"3200|4096000"}}})
-			})
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 1, 0)
+		s := w.Engines[0].Session()
+		defer s.Close(t.Context())
+		play(t, s, []step{
+			{"create table t (tenant text, id int, v text, primary key (tenant, id))", nil},
+			{"insert into t select repeat('t', 60), g, (select string_agg(md5((g * 40 + i)::text), '') from generate_series(1, 40) i) from generate_series(1, 3200) g", nil},
 		})
-	}
+		for range 8 {
+			require.NoError(t, w.Engines[0].Maintain(t.Context(), 1<<18))
+			time.Sleep(time.Second) // of virtual time, for the new shards to get their leases
+		}
+		require.Greater(t, len(w.Node(1).Parts(meta.Span{Start: catalog.Prefix})), 4)
+		play(t, s, []step{{"select count(*), sum(length(v)) from t", []string{"3200|4096000"}}})
+	})
 }

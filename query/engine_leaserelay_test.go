@@ -68,9 +68,9 @@ func (w *leasingCluster) servedDuring(fn func(), services ...string) []int {
 // The renewals cost the busiest node of a large cluster no more than that of a cluster of four, which is one call for each other node. They also keep the leases alive.
 func TestLeasesDoNotBurdenTheCatalog(t *testing.T) {
 	t.Parallel()
-	busiest := func(nodes int, format uint64) (calls int) {
+	busiest := func(nodes int) (calls int) {
 		synctest.Test(t, func(t *testing.T) {
-			w := bootLeasing(t, nodes, format)
+			w := bootLeasing(t, nodes, meta.Format)
 			calls = slices.Max(w.servedDuring(func() { time.Sleep(2 * time.Second) }, "txn.get", "txn.scan", "txn.call"))
 			for i, s := range w.sessions {
 				began := time.Now()
@@ -80,9 +80,8 @@ func TestLeasesDoNotBurdenTheCatalog(t *testing.T) {
 		})
 		return calls
 	}
-	small := busiest(4, meta.Format)
-	require.LessOrEqual(t, busiest(16, meta.Format), small)
-	require.Greater(t, busiest(8, meta.FormatLeaseRelay-1), 2*small, "earlier releases do not relay")
+	small := busiest(4)
+	require.LessOrEqual(t, busiest(16), small)
 }
 
 // Statements that find the lease expired read the catalog once between them.

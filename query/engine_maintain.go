@@ -16,11 +16,10 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// Maintain runs background maintenance. The node calls it every few seconds: see Options.Tended. On the
-// leaseholder of the catalog it removes the rows of dropped tables, temporary tables whose session has ended, old notifications, and
-// the unfinished index builds of dead nodes. It also splits the shards that this node leads before they exceed bytes by much.
-// Before format 4 it does not divide a bucket of a hash-sharded table. Each node removes the gates of table locks that
-// have outlived their holders.
+// Maintain runs background maintenance. The node calls it every few seconds: see Options.Tended. On the leaseholder of the catalog it removes
+// the rows of dropped tables, temporary tables whose session has ended, old notifications, and the unfinished index builds of dead nodes. It
+// also splits the shards that this node leads before they exceed bytes by much. Each node removes the gates of table locks that have outlived
+// their holders.
 func (e *Engine) Maintain(ctx context.Context, bytes int64) error {
 	e.runner.NoteRemovals()
 	for _, d := range e.openDatabases() {

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -27,8 +26,8 @@ type sweptNode struct {
 	s *query.Session
 }
 
-func bootSwept(t *testing.T, format uint64) sweptNode {
-	w := bootWith(t, 1, 0, func(o *cluster.Options) { o.Format = format }, func(o *txn.Options) { o.Retention = sweptHistory })
+func bootSwept(t *testing.T) sweptNode {
+	w := bootWith(t, 1, 0, func(*cluster.Options) {}, func(o *txn.Options) { o.Retention = sweptHistory })
 	e, err := query.New(w.Node(1), w.Clients[0], query.Options{Tended: true})
 	require.NoError(t, err)
 	return sweptNode{w, t, e, streamingSession(t, e)}
@@ -59,27 +58,25 @@ func (n sweptNode) requireLeft(remnants, rows int) {
 
 func TestDroppedTablesWaitWithoutCost(t *testing.T) {
 	const drops = 100
-	for format, maxKeys := range map[uint64]int64{meta.FormatRemnantQueue - 1: drops * 3 / 2, meta.FormatRemnantQueue: drops / 2} {
-		synctest.Test(t, func(t *testing.T) { // not parallel: it counts the reads of the process
-			n := bootSwept(t, format)
-			sqltest.RunEach(t, n.s, "create table t (k int)", "analyze", "create temp table work as select 1", "drop table work")
-			for range drops {
-				sqltest.RunEach(t, n.s, "insert into t values (1)", "truncate t")
-			}
-			require.Less(t, n.maintain(3), maxKeys, "format %d", format)
-			n.requireLeft(drops, drops) // the temporary table is gone
-			require.Empty(t, n.storedStatistics(t))
-			time.Sleep(sweptHistory) // until the dropped rows are due
-			n.maintain(5)
-			n.requireLeft(0, 0)
-		})
-	}
+	synctest.Test(t, func(t *testing.T) { // not parallel: it counts the reads of the process
+		n := bootSwept(t)
+		sqltest.RunEach(t, n.s, "create table t (k int)", "analyze", "create temp table work as select 1", "drop table work")
+		for range drops {
+			sqltest.RunEach(t, n.s, "insert into t values (1)", "truncate t")
+		}
+		require.Less(t, n.maintain(3), int64(drops/2))
+		n.requireLeft(drops, drops) // the temporary table is gone
+		require.Empty(t, n.storedStatistics(t))
+		time.Sleep(sweptHistory) // until the dropped rows are due
+		n.maintain(5)
+		n.requireLeft(0, 0)
+	})
 }
 
 func TestProtectedTablesDoNotHoldUpTheQueue(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const drops = 70
-		n := bootSwept(t, meta.FormatRemnantQueue)
+		n := bootSwept(t)
 		sqltest.RunEach(t, n.s, "create table kept (k int)", "create table apart (k int primary key) shard by hash (k) buckets 2", "insert into apart values (1)")
 		tx, err := n.Clients[0].Begin(t.Context(), txn.TxOptions{ReadOnly: true})
 		require.NoError(t, err)

@@ -45,11 +45,9 @@ func (e *Engine) splitUntilSmall(ctx context.Context, shards []txn.LedShard, byt
 
 // splitLargeShards splits each of the shards once if it is too large for a limit of bytes.
 func (e *Engine) splitLargeShards(ctx context.Context, shards []txn.LedShard, bytes int64) error {
-	dividesBuckets := e.runner.SupportsFormat(meta.FormatDividedBuckets)
 	last := e.largeShards.Swap(nil)
 	lastBytes := e.shardBytes.Swap(bytes)
-	dividedBuckets := e.dividesBuckets.Swap(dividesBuckets)
-	if lastBytes != bytes || dividedBuckets != dividesBuckets {
+	if lastBytes != bytes {
 		last = nil
 	}
 	large := map[meta.ShardID]examination{}
@@ -65,7 +63,7 @@ func (e *Engine) splitLargeShards(ctx context.Context, shards []txn.LedShard, by
 	var err error
 	for i, h := range shards {
 		var found examination
-		if found, err = e.examineShard(ctx, h, large[h.Shard], bytes, dividesBuckets); err != nil {
+		if found, err = e.examineShard(ctx, h, large[h.Shard], bytes); err != nil {
 			break
 		}
 		large[h.Shard] = found
@@ -94,7 +92,7 @@ const maxSizeSplits = 8
 
 // examineShard decides whether to split a shard for a limit, and where. It recounts only if neither the last examination nor the stored
 // histogram settles that.
-func (e *Engine) examineShard(ctx context.Context, h txn.LedShard, last examination, limit int64, dividesBuckets bool) (examination, error) {
+func (e *Engine) examineShard(ctx context.Context, h txn.LedShard, last examination, limit int64) (examination, error) {
 	size := h.Bytes("", "")
 	if last.splitKey != "" { // the split has failed
 		if size == last.size {
@@ -112,7 +110,7 @@ func (e *Engine) examineShard(ctx context.Context, h txn.LedShard, last examinat
 			return last, nil
 		}
 		if !mayNeedSplit(size, counted, limit) {
-			if at, err := e.sizeSplitKey(ctx, h, rowKeys, limit, dividesBuckets); at == "" {
+			if at, err := e.sizeSplitKey(ctx, h, rowKeys, limit); at == "" {
 				return examination{size: counted}, err
 			}
 		}
@@ -122,7 +120,7 @@ func (e *Engine) examineShard(ctx context.Context, h txn.LedShard, last examinat
 		return last, err
 	}
 	size = h.Bytes("", "")
-	at, err := e.sizeSplitKey(ctx, h, rowKeys, limit, dividesBuckets)
+	at, err := e.sizeSplitKey(ctx, h, rowKeys, limit)
 	if at == "" { // that says nothing about the writes during the recount
 		size = countedBytes(h, rowKeys)
 	}
@@ -165,13 +163,13 @@ func mayNeedSplit(size, examined, limit int64) bool {
 }
 
 // sizeSplitKey returns where to split a shard with these row keys, and "" if it is small enough for a limit or cannot be divided.
-func (e *Engine) sizeSplitKey(ctx context.Context, h txn.LedShard, rowKeys []string, limit int64, dividesBuckets bool) (string, error) {
+func (e *Engine) sizeSplitKey(ctx context.Context, h txn.LedShard, rowKeys []string, limit int64) (string, error) {
 	size := h.Bytes("", "")
 	if size <= limit/4*3 {
 		return "", nil
 	}
 	// Beside a huge row, an eighth of the whole could be many times the limit.
-	middle, err := e.middleKey(ctx, h, rowKeys, min(size, limit)/8, size > limit && dividesBuckets)
+	middle, err := e.middleKey(ctx, h, rowKeys, min(size, limit)/8, size > limit)
 	if err != nil {
 		return "", err
 	}

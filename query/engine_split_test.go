@@ -3,7 +3,6 @@ package query_test
 import (
 	"context"
 	"fmt"
-	"reflect"
 	"slices"
 	"sync"
 	"testing"
@@ -37,9 +36,9 @@ type tinyShards struct {
 	s      *query.Session
 }
 
-func bootTinyShards(t *testing.T, format uint64) *tinyShards {
+func bootTinyShards(t *testing.T) *tinyShards {
 	c := testnodes.Start(t, 1, func(o *cluster.Options, po *txn.Options) {
-		o.Format, o.LoadWindow = format, 200*time.Millisecond
+		o.LoadWindow = 200 * time.Millisecond
 		po.Programs, po.Store.MemTableBytes, po.Retention = query.Programs(), 4<<20, tinyRetention
 	})
 	client, err := txn.NewClient(c.Node(1), c.Participants[0], txn.ClientOptions{})
@@ -101,14 +100,12 @@ func (w *tinyShards) requireAbout(bytes int64) {
 	require.LessOrEqual(w.t, int64(len(sizes)), 3*total/tinyShardBytes+2, "%d", sizes)
 }
 
-func inBothSizeFormats(t *testing.T, name string, test func(t *testing.T, w *tinyShards)) {
-	for _, format := range []uint64{meta.FormatLogicalSizes - 1, meta.FormatLogicalSizes} {
-		virtualtime.Run(t, fmt.Sprint(name, "/format=", format), func(t *testing.T) {
-			w := bootTinyShards(t, format)
-			defer w.s.Close(t.Context())
-			test(t, w)
-		})
-	}
+func withTinyShards(t *testing.T, name string, test func(t *testing.T, w *tinyShards)) {
+	virtualtime.Run(t, name, func(t *testing.T) {
+		w := bootTinyShards(t)
+		defer w.s.Close(t.Context())
+		test(t, w)
+	})
 }
 
 // The shards of replaced large values stop splitting, and merge again as the old versions and then the rows go.
@@ -120,7 +117,7 @@ func TestShardsComeToRest(t *testing.T) {
 		"hashed":     "primary key (tenant, id))",
 		"one bucket": "primary key (id)) shard by reference",
 	} {
-		inBothSizeFormats(t, name, func(t *testing.T, w *tinyShards) {
+		withTinyShards(t, name, func(t *testing.T, w *tinyShards) {
 			run(t, w.s, "create table doc (tenant int, id int, body text, "+key)
 			w.save(saves, rows, bodyBytes)
 			w.requireAbout(saves * rows * bodyBytes)
@@ -135,7 +132,7 @@ func TestShardsComeToRest(t *testing.T) {
 
 func TestShardsOfIndexesComeToRest(t *testing.T) {
 	const rows, bodyBytes = 800, 512
-	inBothSizeFormats(t, "index", func(t *testing.T, w *tinyShards) {
+	withTinyShards(t, "index", func(t *testing.T, w *tinyShards) {
 		sqltest.RunEach(t, w.s, "create table doc (tenant int, id int primary key, body text)", "create index on doc (body)")
 		w.save(1, rows, bodyBytes)
 		w.requireAbout(2 * rows * (bodyBytes + 50))
@@ -149,7 +146,7 @@ func TestShardsOfIndexesComeToRest(t *testing.T) {
 // A row that exceeds the limit stays whole, and does not keep its neighbours in its shard.
 func TestHugeRowIsLeftAlone(t *testing.T) {
 	const rows, bodyBytes, hugeBytes = 40, 8 << 10, 16 * tinyShardBytes
-	inBothSizeFormats(t, "huge", func(t *testing.T, w *tinyShards) {
+	withTinyShards(t, "huge", func(t *testing.T, w *tinyShards) {
 		run(t, w.s, "create table doc (tenant int, id int primary key, body text)")
 		w.save(1, rows, bodyBytes)
 		for seed := range 16 {
@@ -164,7 +161,7 @@ func TestHugeRowIsLeftAlone(t *testing.T) {
 // 0.5.0 has cut off spans without a row, and has split rows from their attachments.
 func TestSliversMerge(t *testing.T) {
 	const saves, rows, bodyBytes = 2, 4, 12 << 10
-	inBothSizeFormats(t, "slivers", func(t *testing.T, w *tinyShards) {
+	withTinyShards(t, "slivers", func(t *testing.T, w *tinyShards) {
 		run(t, w.s, "create table doc (tenant int, id int primary key, body text)")
 		w.save(saves, rows, bodyBytes)
 		rowKeys, ok, err := w.client.LedShards()[0].Recount(t.Context())
@@ -185,7 +182,7 @@ func TestSliversMerge(t *testing.T) {
 
 // The rows that were written since the recount may be on either side of a key.
 func TestSplitWithOverlappingHalvesIsRefused(t *testing.T) {
-	inBothSizeFormats(t, "outdated", func(t *testing.T, w *tinyShards) {
+	withTinyShards(t, "outdated", func(t *testing.T, w *tinyShards) {
 		run(t, w.s, "create table doc (tenant int, id int primary key, body text)")
 		w.save(1, 8, 4<<10)
 		h := w.client.LedShards()[0]
@@ -203,7 +200,7 @@ func TestSplitWithOverlappingHalvesIsRefused(t *testing.T) {
 func TestFullShardsAreNotReadAgain(t *testing.T) {
 	const rows, bodyBytes = 200, 1 << 10
 	for name, batches := range map[string]int{"split at the end": 4, "never split": 1} {
-		inBothSizeFormats(t, name, func(t *testing.T, w *tinyShards) {
+		withTinyShards(t, name, func(t *testing.T, w *tinyShards) {
 			run(t, w.s, "create table doc (id int primary key, body text)")
 			for i := range batches {
 				run(t, w.s, fmt.Sprintf("insert into doc select g, noise(g, %d) from generate_series(%d, %d) g", bodyBytes, i*rows, (i+1)*rows-1))
@@ -245,7 +242,7 @@ func (c deadlineHook) Deadline() (time.Time, bool) {
 // The rest of a bulk load arrives between a recount and its command, which has a timeout. No key halves the shard then, but one does later.
 func TestWritesDuringRecountPreventNoSplit(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := bootTinyShards(t, meta.Format)
+		w := bootTinyShards(t)
 		defer w.s.Close(t.Context())
 		run(t, w.s, "create table doc (tenant int, id int primary key, body text)")
 		time.Sleep(time.Second) // until the node's own first recount has ended
@@ -255,28 +252,5 @@ func TestWritesDuringRecountPreventNoSplit(t *testing.T) {
 		})}
 		require.NoError(t, query.SplitLargeShards(w.e, ctx, w.client.LedShards(), tinyShardBytes))
 		w.requireAbout(160 * 8 << 10)
-	})
-}
-
-// A split that fails is tried again without another recount. Only a size that is not replicated can be recounted after a cancellation.
-func TestFailedSplitIsNotRecounted(t *testing.T) {
-	virtualtime.Run(t, "canceled", func(t *testing.T) {
-		w := bootTinyShards(t, meta.FormatLogicalSizes-1)
-		defer w.s.Close(t.Context())
-		run(t, w.s, "create table doc (tenant int, id int primary key, body text)")
-		w.save(1, 40, 8<<10)
-		time.Sleep(time.Second) // until the node's own first recount has ended
-		shards := w.client.LedShards()
-		r, err := w.node.Replica(shards[0].Shard)
-		require.NoError(t, err)
-		ctx, cancel := context.WithCancel(t.Context())
-		cancel()
-		recounts := map[any]bool{} // each allocates the keys anew
-		for range 3 {
-			require.ErrorContains(t, query.SplitLargeShards(w.e, ctx, shards, tinyShardBytes), "has grown")
-			recounts[reflect.ValueOf(r.Store().(*mvcc.Store).RowKeys()[0]).UnsafePointer()] = true
-		}
-		require.Len(t, recounts, 1)
-		require.Len(t, w.rest(), 2)
 	})
 }

@@ -53,7 +53,7 @@ func (e *Engine) Leased(ctx context.Context) (bool, error) {
 // LeasedBy is Leased in a transaction with options.
 func (e *Engine) LeasedBy(ctx context.Context, o txn.TxOptions) (leased bool, err error) {
 	err = e.runner.Run(ctx, o, func(tx *txn.Tx) error {
-		schema, _ := e.first.LeasedSchema(tx)
+		schema := e.first.LeasedSchema(tx)
 		leased = schema != nil
 		return nil
 	})
@@ -233,7 +233,7 @@ func (e *Engine) RenewBehind(ctx context.Context, fn func() error) (bool, error)
 func (e *Engine) HorizonLeased(ctx context.Context, o txn.TxOptions) (at hlc.Timestamp, err error) {
 	err = e.runner.Run(ctx, o, func(tx *txn.Tx) error {
 		at = 0
-		if schema, _ := e.first.LeasedSchema(tx); schema != nil {
+		if schema := e.first.LeasedSchema(tx); schema != nil {
 			at = tx.Horizon()
 		}
 		return nil

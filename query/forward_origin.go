@@ -9,7 +9,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
@@ -45,7 +44,7 @@ type forwarding struct {
 // startsWork reports whether the next statement begins a transaction that another node could run.
 func (s *Session) startsWork() bool {
 	r := s.engine.runner
-	return s.block.tx == nil && s.batch == batchNone && !r.IsSingleNode() && s.guest == nil && !s.running.nested && r.SupportsFormat(meta.FormatForwarding)
+	return s.block.tx == nil && s.batch == batchNone && !r.IsSingleNode() && s.guest == nil && !s.running.nested
 }
 
 // mayLeave reports whether the session has no state that work would miss at another node. changes says that the work changes rows.

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/catalog"
@@ -48,7 +47,7 @@ func bootForwarding(t *testing.T, but ...func(*cluster.Options)) *forwardingClus
 				return false
 			}
 		}
-		return len(state.Moves()) == 0 && state.Format >= meta.FormatForwarding
+		return len(state.Moves()) == 0
 	}, time.Minute, 500*time.Millisecond)
 	leader, _ := w.Node(1).LeaderOf(catalog.Prefix + "\x7f")
 	for i := 1; i <= 3; i++ {

@@ -55,10 +55,6 @@ func bootWaiting(t *testing.T, nodes, buckets int) *testCluster {
 	return &testCluster{Cluster: sqltest.BootWaiting(t, nodes, buckets)}
 }
 
-func bootWithoutTableLocks(t *testing.T, nodes, buckets int) *testCluster {
-	return &testCluster{Cluster: sqltest.BootWithoutTableLocks(t, nodes, buckets)}
-}
-
 // bootOn is boot of nodes that each have another file system than theirs.
 func bootOn(t testing.TB, nodes, buckets int, on func(fs vfs.FS) vfs.FS, but ...func(o *txn.Options)) *testCluster {
 	t.Helper()

@@ -5,10 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
-	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
@@ -79,25 +75,5 @@ func TestNestedRecordsAreLimited(t *testing.T) {
 			return fmt.Sprintf("create type %s as (%s)", name, strings.Join(fields, ", "))
 		}
 		play(t, s, []step{{wide("w1", "c30"), nil}, {wide("w2", "w1"), []string{"!54000"}}})
-	})
-}
-
-// Until the upgrade is finished no composite type is stored. Queries can use rows, as those parts of a plan stay on the client's node.
-func TestRecordsBeforeUpgrade(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWith(t, 2, 4, func(o *cluster.Options) { o.Format = meta.FirstFormat })
-		s := w.Engines[0].Session()
-		defer s.Close(t.Context())
-		play(t, s, []step{
-			{"create type c as (a int)", []string{"!0A000"}},
-			{"create table t (i int primary key, n numeric)", nil},
-			{"insert into t values (1, 1.0), (2, 1.00), (3, null), (4, 2)", nil},
-			{"select count(distinct row(n)) from t", []string{"3"}},
-			{"select a from t a join t b on a = b where a.i = 4", []string{"(4,2)"}},
-		})
-		require.NoError(t, w.Node(1).Raise(t.Context(), 2))
-		_, err := w.Node(1).Await(t.Context(), func(s *meta.State) bool { return s.Format == 2 })
-		require.NoError(t, err)
-		play(t, s, []step{{"create type c as (a int)", nil}, {"select count(distinct row(n)) from t", []string{"3"}}})
 	})
 }

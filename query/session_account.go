@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/internal/state/monitor"
 )
@@ -150,9 +149,7 @@ func (o *observedSession) startMeter() {
 	if m == nil || o.session.guest != nil || o.ownAccount().isMetered {
 		return
 	}
-	if o.session.engine.runner.SupportsFormat(meta.FormatAccounts) {
-		m.time.FollowCalls()
-	}
+	m.time.FollowCalls()
 	if o.ownAccount().partsRoom == nil { // parts are not nil even for work that takes no time
 		o.ownAccount().partsRoom = make(account.Parts, 0, 4)
 	}

@@ -61,12 +61,11 @@ var blockTransitions = [blockStates][blockEvents]blockState{
 
 // A transactionBlock holds all state that ends with a session's transaction block. The zero value is idle, and end restores it.
 type transactionBlock struct {
-	state    blockState
-	done     blockWork
-	tx       *txn.Tx // nil when idle, except during lend
-	began    time.Time
-	mode     transactionMode
-	commitBy hlc.Timestamp // the latest commit timestamp; 0: any
+	state blockState
+	done  blockWork
+	tx    *txn.Tx // nil when idle, except during lend
+	began time.Time
+	mode  transactionMode
 
 	savepoints []savepoint
 	seen       seenSchema
@@ -93,8 +92,6 @@ type blockWork byte
 const (
 	ranStatement blockWork = 1 << iota // so the snapshot and the isolation level are fixed
 	readTables
-	lockedTables         // by LOCK TABLE before format 4
-	changedTableVersions // see changeTableVersion
 	changedDirectory
 	beganForStatement // it is an ownBlock
 )

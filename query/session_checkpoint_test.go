@@ -25,7 +25,7 @@ func TestCheckpointCoversSession(t *testing.T) {
 			"observed.session", "sequences.session", "reported", "received",
 		},
 		"each call restores it when it returns, also with an error":      {"Streams", "identity", "calls", "block.savepoints", "nestedPlans", "sequences.drawn"},
-		"it belongs to the transaction, which a retry keeps or replaces": {"holder", "block.tx", "block.began", "block.commitBy"},
+		"it belongs to the transaction, which a retry keeps or replaces": {"holder", "block.tx", "block.began"},
 		"it is a cache whose entries name what they depend on":           {"ownPlans", "block.seen"},
 		"it counts the resources of all attempts":                        {"memory", "grant", "ticket", "observed.activity", "observed.key", "observed.meter", "observed.account", "observed.entry", "observed.turn"},
 		"it spans the attempts; undoAttempt discards their rows":         {"running", "undo", "forwarding", "guest"},

@@ -54,16 +54,9 @@ func (s *Session) enterDatabase(ctx context.Context) error {
 	if c.Database == "" {
 		return s.enterFirstDatabase(ctx)
 	}
-	// The catalog is read whatever the cluster format is, because this node may not know yet that the format was raised.
 	dir, err := e.cluster.Directory(ctx)
-	if err == nil {
-		err = ctx.Err() // SupportsDatabases returns false if ctx ends first
-	}
 	if err != nil {
 		return errNoDirectory(err)
-	}
-	if dir.Version == 0 {
-		return nil
 	}
 	db := dir.Databases[c.Database]
 	takesFirst := c.OrFirstDatabase || (c.OrFirstWithoutRole && s.identity.Login == 0)

@@ -5,8 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest"
@@ -24,36 +22,6 @@ func detailOf(t *testing.T, s *query.Session, list ...string) string {
 	var known *sqlstate.Error
 	require.ErrorAs(t, err, &known)
 	return string(known.Code) + " " + known.Detail
-}
-
-// Nodes of 0.2.0 would ignore the options of a function and let all roles call it.
-func TestFunctionOptionsBeforeUpgrade(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = 2 })
-		s := sqltest.LogIn(t, w.Engines[0], "admin")
-		play(t, s, []step{
-			{"create user app", nil},
-			{"alter default privileges revoke execute on functions from public", nil},
-			{"create function f() returns int language sql as 'select 1'", nil},
-			{"grant execute on function f to app", nil},
-		})
-		needFormat := []string{
-			"create function g() returns int language sql security definer as 'select 1'", "create procedure p() language sql set search_path = '' as 'select 1'",
-			"alter function f security definer", "alter function f set search_path = ''", "revoke execute on all functions in schema public from public",
-		}
-		for _, sql := range needFormat {
-			_, err := s.Run(t.Context(), sql)
-			require.ErrorContains(t, err, "before the cluster's upgrade is finished", sql)
-		}
-		play(t, s, []step{{"select has_function_privilege('public', 'f()', 'execute')", []string{"t"}}})
-		require.NoError(t, w.Node(1).Raise(t.Context(), 3))
-		_, err := w.Node(1).Await(t.Context(), func(s *meta.State) bool { return s.Format == 3 })
-		require.NoError(t, err)
-		for _, sql := range needFormat {
-			play(t, s, []step{{sql, nil}})
-		}
-		play(t, sqltest.LogIn(t, w.Engines[0], "app"), []step{{"select f()", []string{"1"}}, {"select g()", []string{"!42501"}}})
-	})
 }
 
 // A REVOKE reaches the cached plans of other nodes, also one that has inlined the function and reads no table.

@@ -8,11 +8,9 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/state/settings"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -37,10 +35,8 @@ func (s *Session) setting(name string) (shown, text string, err error) {
 		return name, settings.OnOff(a == nil || a.Super), nil
 	case name == "transaction_deferrable":
 		return name, s.deferrable(), nil
-	case name == settings.UnknownDatabases && s.engine.runner.SupportsFormat(meta.FormatDatabases):
-		return name, catalog.UnknownRefused.String(), nil
 	case name == settings.UnknownDatabases:
-		return name, catalog.UnknownShared.String(), nil
+		return name, catalog.UnknownRefused.String(), nil
 	case name == settings.SessionAuthorization && !set:
 		text, _ = s.userNames()
 		return name, text, nil
@@ -144,23 +140,15 @@ func (s *Session) permitSetting(ctx context.Context, name, text string, explicit
 			return err
 		}
 	}
-	switch {
-	case !explicit:
-	case settings.IsRoleSetting(name):
+	if explicit && settings.IsRoleSetting(name) {
 		return s.checkRoleSetting(ctx, name, text)
-	case name == settings.ReplicationRole && text == settings.Replica && !s.engine.runner.SupportsFormat(meta.FormatReplicaRole):
-		return runner.ErrBeforeUpgrade(name+" is", "Nodes of the old version would ignore it.")
 	}
 	return s.reserveSetting(text)
 }
 
 // actsAsReplica reports whether foreign keys and ordinary triggers are off.
 func (s *Session) actsAsReplica() bool {
-	if s.settings.Now()[settings.ReplicationRole] != settings.Replica || !s.engine.runner.SupportsFormat(meta.FormatReplicaRole) {
-		return false
-	}
-	// A node of 0.5.0 takes the setting from any role, and forwards it unchecked. So such work stays at its origin.
-	return s.guest == nil || s.needsOrigin() == nil
+	return s.settings.Now()[settings.ReplicationRole] == settings.Replica
 }
 
 // setConfig computes set_config: it changes a setting, and returns its new value.

@@ -8,12 +8,10 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/state/settings"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
-	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
 // runTransactionControl runs BEGIN, COMMIT, ROLLBACK and the statements about savepoints.
@@ -280,7 +278,7 @@ func (s *Session) commit(ctx context.Context) error {
 	if edits {
 		err = s.commitEdits(ctx)
 	} else {
-		err = s.commitRows(ctx)
+		err = s.block.tx.Finish(ctx)
 	}
 	if err != nil {
 		s.db.ForgetStaleSchema(err)
@@ -311,33 +309,11 @@ func (s *Session) commit(ctx context.Context) error {
 
 // commitEdits commits a transaction block with DDL.
 func (s *Session) commitEdits(ctx context.Context) error {
-	err := s.overlay.Commit(ctx, s.db.Database, s.block.tx, s.temporary.token, func() error { return s.commitRows(ctx) })
+	err := s.overlay.Commit(ctx, s.db.Database, s.block.tx, s.temporary.token, func() error { return s.block.tx.Finish(ctx) })
 	if runner.IsAmbiguous(err) && s.temporary.token != 0 && s.overlay.Reload(ctx, s.db.Database, s.temporary.token) != nil {
 		s.locks.Lose() // it cannot know its temporary tables
 	}
 	return err
-}
-
-// commitRows commits a transaction block that has not changed the schema of other sessions.
-func (s *Session) commitRows(ctx context.Context) error {
-	if !s.block.has(changedTableVersions) {
-		return s.block.tx.Finish(ctx)
-	}
-	return s.db.CommitTableVersions(ctx, s.block.tx, func(latest hlc.Timestamp) { s.block.commitBy = latest })
-}
-
-// changeTableVersion makes concurrent transactions that use a table fail if the transaction block commits first.
-func (b *transactionBlock) changeTableVersion(t *catalog.Table) error {
-	b.note(changedTableVersions)
-	return catalog.ChangeTableVersion(b.tx, t)
-}
-
-// A commitLimit is a session as the txn.Lease of its transactions.
-type commitLimit Session
-
-// Expiry returns the latest timestamp at which the session has its advisory locks, and the catalog is closed if it must be.
-func (s *commitLimit) Expiry() hlc.Timestamp {
-	return min(s.locks.Expiry(), cmp.Or(s.block.commitBy, hlc.Max))
 }
 
 // prepareCommit completes the cursors WITH HOLD, runs the deferred checks, publishes the bulk loads, applies ON COMMIT, and writes the notifications.
@@ -417,7 +393,7 @@ func (st *statement) setTransaction(ctx context.Context, set *pgquery.VariableSe
 func (s *Session) defaultTxOptions() (o txn.TxOptions, isolation string) {
 	isolation = s.defaultIsolation()
 	o.ReadOnly = s.settings.Now()["default_transaction_read_only"] == "on"
-	o.Lease, o.Session = (*commitLimit)(s), s.locks.SessionID()
+	o.Lease, o.Session = &s.locks, s.locks.SessionID()
 	s.engine.setIsolation(&o, isolation)
 	return o, isolation
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"math"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/internal/executor/exec"
 	"github.com/phantomdb/phantomdb/query/internal/statement/bulk"
 	"github.com/phantomdb/phantomdb/query/internal/statement/cursor"
@@ -58,18 +57,13 @@ type toNewTable struct {
 // toCaller gives a client or a procedure all rows. Those of a long result wait in a file for Result.More.
 type toCaller struct{}
 
-// canStream reports whether the session's caller reads rows from a file.
-func (s *Session) canStream() bool {
-	return s.Streams && s.engine.runner.SupportsFormat(meta.FormatWideValues)
-}
-
 func (toCaller) receive(ctx context.Context, st *statement, tx *txn.Tx, now value.Value, r *Result) (err error) {
 	r.Rows, err = st.queryRows(ctx, tx, now, &outlet{streams: true})
 	return err
 }
 
 func (toCaller) returning(s *Session) *rowsource.Collector {
-	if !s.canStream() || s.running.nested {
+	if !s.Streams || s.running.nested {
 		return nil
 	}
 	return &rowsource.Collector{Runner: s.engine.runner, Held: &s.running.held, Overflow: &s.running.unread, IsResult: true}

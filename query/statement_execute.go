@@ -9,10 +9,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/internal/executor/exec"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/statement/plexec"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowsource"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
@@ -121,10 +119,7 @@ func (st *statement) runQuery(ctx context.Context, tx *txn.Tx, q *plannedQuery, 
 	if err == nil && st.verify {
 		err = st.verifyResult(ctx, tx, q, params, now, rows)
 	}
-	if err != nil || toCursor {
-		return rows, err
-	}
-	return st.session.engine.runner.ToStoredForm(rows) // DML may store them
+	return rows, err
 }
 
 // castArguments returns the arguments as values of the types of a query's parameters.
@@ -186,13 +181,12 @@ func (st *statement) readsBefore() txn.Command {
 }
 
 // rowSource returns the source of a program of the statement.
-func (st *statement) rowSource(tx *txn.Tx, params []value.Value) rowsource.Transaction {
+func (st *statement) rowSource(tx *txn.Tx) rowsource.Transaction {
 	r := st.session.engine.runner
 	from := rowsource.Transaction{Runner: r, Tx: tx, Before: st.readsBefore(), Calls: st.session.callSession, Statistics: st.statistics}
 	if st.command != nil {
 		from.Calls, from.CallRows = st.command.call, st.command.callForRows
 	}
-	from.Alone = slices.ContainsFunc(params, runner.NeedsNewFormat) && !r.SupportsFormat(meta.FormatWideValues)
 	return from
 }
 
@@ -209,7 +203,7 @@ func (st *statement) sharedSpools() *exec.Spools {
 
 // runProgram runs a query in the vectorized executor.
 func (st *statement) runProgram(ctx context.Context, tx *txn.Tx, q *plannedQuery, params []value.Value, now value.Value, into *outlet) ([][]value.Value, error) {
-	from := st.rowSource(tx, params)
+	from := st.rowSource(tx)
 	from.Locks = &st.locks
 	if q.program.NeedsSpools(false) {
 		from.Spools = st.sharedSpools()
@@ -221,7 +215,7 @@ func (st *statement) runProgram(ctx context.Context, tx *txn.Tx, q *plannedQuery
 		from.Spool = into.cursor.Rows.Spool
 	case into.changed != nil:
 		collector.Overflow, collector.MaxBytes, collector.Changes = &into.changed.More, st.session.engine.runner.ChangeBytes, true
-	case into.streams && st.session.canStream():
+	case into.streams && st.session.Streams:
 		collector.Overflow, collector.IsResult = &st.session.running.unread, true
 	}
 	if st.session.Streams { // other callers have asked for all rows in memory

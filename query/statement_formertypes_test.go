@@ -2,25 +2,92 @@ package query_test
 
 import (
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/sqltest"
+	"github.com/phantomdb/phantomdb/query/value"
+	"github.com/phantomdb/phantomdb/txn"
 )
 
-// acrossUpgrade plays some steps at format 3, and others after the format is raised.
+// playAsFormat3 plays some steps, and leaves the tables, domains and functions that they create as format 3 has stored them.
+func playAsFormat3(t *testing.T, w *testCluster, s *query.Session, steps []step) {
+	t.Helper()
+	for _, one := range steps {
+		play(t, s, []step{one})
+		if strings.HasPrefix(one.SQL, "create") {
+			w.ChangeCatalog(t, clearWholeTypes)
+		}
+	}
+}
+
+func clearWholeTypes(tx *txn.Tx, schema *catalog.Schema) (err error) {
+	for _, old := range schema.TablesByName(func(*catalog.Table) bool { return true }) {
+		table := old.Copy()
+		table.WholeTypes = false
+		for _, x := range table.Indexes {
+			for i := range x.Expressions {
+				if e := &x.Expressions[i]; e.Type.Kind == value.Char {
+					e.Type = value.Type{Kind: value.Text}
+				}
+			}
+		}
+		if schema, err = schema.Alter(tx, old, table); err != nil {
+			return err
+		}
+	}
+	for _, old := range schema.AllTypes() {
+		if old.Domain == nil || !old.Domain.WholeTypes {
+			continue
+		}
+		domain := old.Copy()
+		domain.Domain.WholeTypes = false
+		if schema, err = schema.AlterType(tx, old, domain); err != nil {
+			return err
+		}
+	}
+	for _, old := range slices.Collect(maps.Values(schema.Functions)) {
+		function := *old
+		function.WholeTypes = false
+		if schema, err = schema.PutFunction(tx, function); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// acrossUpgrade plays some steps as format 3, and then others.
 func acrossUpgrade(t *testing.T, before, after []step) {
 	t.Helper()
 	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWith(t, 2, 2, func(o *cluster.Options) { o.Format = 3 })
+		w := boot(t, 1, 2)
 		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
-		play(t, s, before)
-		w.RaiseFormat(t, meta.FormatWholeTypes)
+		playAsFormat3(t, w, s, before)
 		play(t, s, after)
+	})
+}
+
+// The index entries that format 3 has computed for bpchar and collations stay right.
+func TestIndexesKeepFormerTypes(t *testing.T) {
+	acrossUpgrade(t, []step{
+		{"create table old (id int primary key, word text, c char(3))", nil},
+		{`create unique index on old (lower(word collate "C"))`, nil},
+		{"create unique index on old ((word::bpchar))", nil},
+		{"create index on old (octet_length(coalesce(c, 'x')))", nil},
+		{"insert into old values (1, 'É', 'a'), (2, 'a', 'a'), (3, 'a ', null)", nil},
+	}, []step{
+		{"insert into old values (4, 'é', 'a')", []string{"!23505"}},
+		{"select id from old where octet_length(coalesce(c, 'x')) = 3 order by id", []string{"1", "2"}},
+		{"delete from old", nil},
+		{"insert into old values (1, 'É', 'a'), (2, 'a', 'a'), (3, 'a ', null)", nil},
 	})
 }
 
@@ -60,9 +127,10 @@ func TestBodiesKeepFormerTypes(t *testing.T) {
 // A function that computes the same by both rules keeps its index in use, unless the query gives it a collation that the index did not.
 func TestOlderIndexOfFunctionIsSearched(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = 3 }).Engines[0].Session()
+		w := boot(t, 1, 1)
+		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
-		play(t, s, []step{
+		playAsFormat3(t, w, s, []step{
 			{"create function loud(x text) returns text immutable language plpgsql as $$ begin return upper(x); end $$", nil},
 			{`create table old (id int primary key, d text, c text collate "C")`, nil},
 			{"create index by_d on old (loud(d))", nil},
@@ -104,8 +172,7 @@ func TestOlderFunctionKeepsItsSignature(t *testing.T) {
 	const scalar, array, result = "f(x bpchar) returns text", "g(x bpchar[]) returns text", "h() returns bpchar"
 	const all = "select f('a') || g('{a}') || h() || count(*) from pg_proc where proname in ('f', 'g', 'h')"
 	acrossUpgrade(t, []step{
-		replace("f(x text) returns text", "0"), // as format 3 has stored it
-		replace(scalar, "1"), replace(array, "1"), replace(result, "1"),
+		replace("f(x text) returns text", "1"), replace("g(x text[]) returns text", "1"), replace("h() returns text", "1"), // as format 3 has stored them
 		{all, []string{"1113"}},
 	}, []step{
 		replace(scalar, "2"), replace(array, "2"), replace(result, "2"),
@@ -120,47 +187,13 @@ func TestOlderFunctionKeepsItsSignature(t *testing.T) {
 	})
 }
 
-// Definitions that the nodes of format 3 could not read, refresh or run wait for the upgrade.
-func TestNewDefinitionsWaitForUpgrade(t *testing.T) {
-	before := []step{
-		{"create domain digit as int check (value < 10)", nil},
-		{"create table items (id int primary key, d digit)", nil},
-		{"create function size(n int) returns bigint stable language sql as 'select count(*) from items where d = n'", nil},
-		{"create view by_position as select distinct (select id) s, unnest(array[1]) u from items order by 1, u", nil},
-		{"create view by_column as select d, unnest(array[count(*)]) from items group by d order by (select d)", nil},
-		{"create view by_call as select size(id), count(*) from items group by 1 order by 1", nil},
-		{"create materialized view numbers as select 7::oid", nil},
-	}
-	var after []step
-	for i, sql := range []string{
-		"create view v%d as select unnest(array[1, 1]) u, count(*) from items group by u",
-		"create view v%d as select id from items order by generate_series(1, 2)",
-		"create view v%d as select distinct (select id) from items order by (select id)",
-		"create view v%d as select distinct on ((select d)) id from items order by (select d)",
-		"create view v%d as select distinct size(id) from items order by size(id)",
-		"create view v%d as select size(id) + 1, count(*) from items group by size(id)",
-		"create view v%d as select row('a'::char(2)) = any (array[row('a'::char(3))])",
-		"create materialized view v%d as select unnest(array[1, 1]) u from items group by 1",
-		"create materialized view v%d as select 'items'::regclass",
-		"create function f%d() returns int language plpgsql as $$ declare v digit := 1; begin return v; end $$",
-		"create function f%d() returns int language plpgsql as $$ begin declare v items.d%%type; begin return v; end; end $$",
-	} {
-		sql = fmt.Sprintf(sql, i)
-		before, after = append(before, step{sql, []string{"!0A000"}}), append(after, step{sql, nil})
-	}
-	acrossUpgrade(t, before, after)
-}
-
-// Nodes of format 3 would not find a row that refers to a char with trailing blanks, and would let its key be deleted.
-func TestPaddedReferenceWaitsForUpgrade(t *testing.T) {
-	acrossUpgrade(t, []step{
+// A foreign key to a char ignores trailing blanks.
+func TestPaddedReference(t *testing.T) {
+	sqltest.PlayAlone(t, []step{
 		{"create table parent (c char(4) primary key)", nil},
 		{"create table child (v varchar references parent)", nil},
 		{"insert into parent values ('a'), ('b')", nil},
-		{"insert into child values ('a')", nil},
-		{"insert into child values ('b ')", []string{"!23503"}},
-	}, []step{
-		{"insert into child values ('b ')", nil},
+		{"insert into child values ('a'), ('b ')", nil},
 		{"delete from parent where c = 'b'", []string{"!23503"}},
 	})
 }

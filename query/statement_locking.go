@@ -3,7 +3,6 @@ package query
 import (
 	"context"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
@@ -55,7 +54,7 @@ func (st *statement) beginLocks(ctx context.Context, tx *txn.Tx, p *compiled) er
 	*change = rowsource.Change{Mode: rowwriter.RowMode(c), OnlyContended: isOptimistic}
 	if p.lockPlan.Changed == nil { // the rows of a family are locked when all are known
 		change.Mode = 0
-	} else if !isOptimistic && p.rejectsRows && tx.Format() >= meta.FormatLockModes {
+	} else if !isOptimistic && p.rejectsRows {
 		change.OnlyFree = tx.PerStatement() // at other levels a row that is read without its lock ends in a conflict
 		change.MayReject = change.OnlyFree || !p.joinsByKey
 		change.IsRange = change.OnlyFree && p.changesRange

@@ -398,7 +398,7 @@ func (st *statement) planAndRun(ctx context.Context, tx *txn.Tx, p *compiled, be
 	}
 
 	// 4. Give the parameters their values: the arguments, the constants, and facts such as statement_timestamp().
-	if slices.Contains(p.facts, system.Databases) && s.engine.runner.SupportsDatabases(ctx) {
+	if slices.Contains(p.facts, system.Databases) {
 		if _, err := s.engine.cluster.Directory(ctx); err != nil { // the statement can show the database list
 			return nil, err
 		}

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -52,75 +51,6 @@ func TestReadCommittedLosesNoIncrement(t *testing.T) {
 		n := fmt.Sprint(sessions * each)
 		play(t, s, []step{{"select id, n from t order by id", []string{"1|" + n, "2|" + n, "3|" + n, "4|" + n}}})
 	})
-}
-
-// Without table locks, a new index of another session fails the block that is writing, because the block does not maintain it. The next
-// block knows the index.
-func TestReadCommittedMaintainsNewIndexes(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWithoutTableLocks(t, 1, 1)
-		s, other := w.Engines[0].Session(), w.Engines[0].Session()
-		defer s.Close(t.Context())
-		defer other.Close(t.Context())
-		play(t, s, []step{{"create table t (id int primary key, n int)", nil}, {"insert into t values (1, 0)", nil}})
-		for i := range 3 {
-			play(t, s, []step{{"select n from t", nil}, {"begin isolation level read committed", nil}, {"update t set n = n + 1", nil}})
-			play(t, other, []step{{fmt.Sprintf("create index i%d on t (n)", i), nil}})
-			play(t, s, []step{{"commit", []string{"!40001"}}})
-			play(t, s, []step{{"begin isolation level read committed", nil}, {"update t set n = n + 1", nil}, {"commit", nil}})
-			play(t, s, []step{{fmt.Sprintf("select id from t where n = %d", i+1), []string{"1"}}})
-		}
-	})
-}
-
-// While a statement without a table lock waits for a row, the table gets another column and the row a value in it. The statement runs
-// again with the new definition, and does not report the row as corrupt.
-func TestReadCommittedWaitsWhileColumnIsAdded(t *testing.T) {
-	t.Parallel()
-	for name, sql := range map[string]string{
-		"select": "select n from t where id = 1 for update",
-		"update": "update t set n = n where id = 1 returning n",
-		"upsert": "insert into t values (1, 0) on conflict (id) do update set n = t.n returning n",
-		"delete": "delete from t where id = 1 returning n",
-	} {
-		virtualtime.Run(t, name, func(t *testing.T) {
-			w := bootWithoutTableLocks(t, 1, 1)
-			holder, waiter := w.Sessions(t)[0], w.Sessions(t)[0]
-			play(t, holder, []step{
-				{"create table t (id int primary key, n int)", nil}, {"insert into t values (1, 0)", nil},
-				{beginReadCommitted, nil}, {"select from t where id = 1 for update", nil},
-			})
-			play(t, waiter, []step{{beginReadCommitted, nil}})
-			done := sqltest.Later(t, waiter, sql)
-			sqltest.RequireWaits(t, done)
-			play(t, holder, []step{{"alter table t add c int", nil}, {"update t set n = 1, c = 2", nil}, {"commit", nil}})
-			require.Equal(t, []string{"1"}, <-done)
-		})
-	}
-}
-
-// The same holds if the node has a lease on the new definition by the time that the statement continues.
-func TestReadCommittedWaitsUntilNewSchemaIsLeased(t *testing.T) {
-	t.Parallel()
-	for name, sql := range map[string]string{
-		"select": "select n from t where id in (1, 2) for update",
-		"upsert": "insert into t values (1, 0), (2, 0) on conflict (id) do update set n = t.n returning n",
-	} {
-		virtualtime.Run(t, name, func(t *testing.T) {
-			w := bootWithoutTableLocks(t, 1, 1)
-			holder, waiter, other := w.Sessions(t)[0], w.Sessions(t)[0], w.Sessions(t)[0]
-			play(t, holder, []step{
-				{"create table t (id int primary key, n int)", nil}, {"insert into t values (1, 1), (2, 0)", nil},
-				{beginReadCommitted, nil}, {"select from t where id = 1 for update", nil},
-			})
-			play(t, waiter, []step{{beginReadCommitted, nil}, {"select from t where id = 0", nil}})
-			done := sqltest.Later(t, waiter, sql)
-			sqltest.RequireWaits(t, done)
-			play(t, other, []step{{"alter table t add c int", nil}, {"select from t where id = 0", nil}, {"update t set n = 1, c = 2 where id = 2", nil}})
-			play(t, holder, []step{{"rollback", nil}})
-			require.Equal(t, []string{"1"}, slices.Compact(<-done))
-		})
-	}
 }
 
 // Of two blocks that wait for each other one fails, as on other levels.

@@ -230,35 +230,6 @@ func TestPageValidatesItsRows(t *testing.T) {
 	})
 }
 
-// Writers under a schema lease do not validate the catalog. Yet without table locks they fail if a definition or the version of their
-// table changes on another node before they commit, and later ones work with the change.
-func TestLeasedWritersNoticeChanges(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWithoutTableLocks(t, 3, 0)
-		ddl, writer := w.Engines[0].Session(), w.Engines[1].Session()
-		defer ddl.Close(t.Context())
-		defer writer.Close(t.Context())
-		play(t, ddl, []step{{SQL: "create table t (id int primary key, v int)"}})
-		for _, level := range []string{"serializable", "repeatable read", "read committed"} {
-			for i, change := range []string{
-				"create index on t (v)", "create table child (id int references t)", "drop table child", "begin; lock table t; commit",
-				"begin isolation level repeatable read; lock table t; commit", "alter table t add check (v > 0)",
-			} {
-				play(t, writer, []step{{SQL: "select 1 from t where id = 0"}, {SQL: "begin isolation level " + level}, {SQL: "insert into t values (1, 1)"}})
-				for sql := range strings.SplitSeq(change, "; ") {
-					play(t, ddl, []step{{SQL: sql}})
-				}
-				t.Log(level, change)
-				play(t, writer, []step{
-					{"commit", []string{"!40001"}},
-					{SQL: "begin isolation level " + level}, {SQL: fmt.Sprintf("insert into t values (2, %d)", 1+i)}, {SQL: "commit"},
-					{fmt.Sprintf("delete from t where v = %d returning id", 1+i), []string{"2"}},
-				})
-			}
-		}
-	})
-}
-
 // Once a row has had a conflict, a change of columns that a transaction has not used no longer aborts it. All other changes do.
 func TestUnusedColumnsDoNotConflict(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

@@ -7,8 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
@@ -78,15 +76,11 @@ func TestStableCallIsSearchKey(t *testing.T) {
 
 func TestCheckCallsFunctionThatIsNotImmutable(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWith(t, 1, 1, func(o *cluster.Options) { o.Format = 3 })
+		w := boot(t, 1, 1)
 		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, []step{
 			{"create function ok(n int) returns bool language plpgsql as 'begin return n > 0; end'", nil},
-			{"create table t (n int check (ok(n)))", []string{"!0A000"}}, {"create domain d as int check (ok(value))", []string{"!0A000"}},
-		})
-		w.RaiseFormat(t, meta.FormatMutableChecks)
-		play(t, s, []step{
 			{"create table t (n int check (ok(n)))", nil}, {"insert into t values (0)", []string{"!23514"}},
 			{"create function rare(n int) returns bool language plpgsql as 'begin return not exists (select from t); end'", nil},
 			{"alter table t add check (rare(n))", []string{"!0A000"}}, {"create domain d as int check (rare(value))", []string{"!0A000"}},

@@ -127,7 +127,7 @@ func (st *statement) suspend(ctx context.Context, tx *txn.Tx, now value.Value, r
 			st.command.outer = q.st.before
 		}
 	}
-	from := q.st.rowSource(tx, params)
+	from := q.st.rowSource(tx)
 	q.st.locks.Plan, rows.Hidden = p.lockPlan, sp.Hidden
 	from.Calls, from.CallRows, from.Locks = q.call, q.callForRows, &q.st.locks
 	if q.stream = from.OpenStream(ctx, sp.stream, slices.Clone(params), now); q.stream.Reads() {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
@@ -43,10 +42,9 @@ func (st *statement) plan(ctx context.Context, tx *txn.Tx, began time.Time) (*co
 
 // A schemaSource says how a statement has got its schema.
 type schemaSource struct {
-	schema        *catalog.Schema
-	at            hlc.Timestamp // at which it is valid
-	leased, exact bool          // see catalogcache.Database.LeasedSchema and ExactSchema
-	read          hlc.Timestamp // of a lease that is not exact
+	schema *catalog.Schema
+	at     hlc.Timestamp // at which it is valid
+	leased bool          // see catalogcache.Database.LeasedSchema
 }
 
 // compileAndLock takes the three steps.
@@ -99,7 +97,7 @@ func (st *statement) compileAtSnapshot(ctx context.Context, tx *txn.Tx) (p *comp
 		if from.schema, err = s.overlay.Over(from.schema); err == nil {
 			p, err = st.compile(ctx, from.schema)
 		}
-		if err == nil && !p.query.bound.Tells && (from.exact || tx.PerStatement() || p.change == nil) {
+		if err == nil && !p.query.bound.Tells {
 			return p, from, nil
 		}
 	}
@@ -113,12 +111,7 @@ func (st *statement) compileAtSnapshot(ctx context.Context, tx *txn.Tx) (p *comp
 
 // leasedSchema returns the committed schema from a lease, or none if the transaction cannot use one.
 func (st *statement) leasedSchema(tx *txn.Tx) schemaSource {
-	s := st.session
-	from := schemaSource{schema: s.db.ExactSchema(tx), at: tx.At(), leased: true}
-	if from.exact = from.schema != nil; !from.exact && (s.block.tx == nil || tx.PerStatement()) {
-		from.schema, from.read = s.db.LeasedSchema(tx)
-	}
-	return from
+	return schemaSource{schema: st.session.db.LeasedSchema(tx), at: tx.At(), leased: true}
 }
 
 // readSchema is schemaWithLease that reads the catalog only once for each snapshot of a transaction block above READ COMMITTED.
@@ -215,7 +208,7 @@ func (st *statement) useLate(ctx context.Context, tx *txn.Tx, t *catalog.Table, 
 	if tx.PerStatement() {
 		tables = tables[:1]
 	}
-	leased := s.db.ExactSchema(tx)
+	leased := s.db.LeasedSchema(tx)
 	if leased != nil && !slices.ContainsFunc(tables, func(t *catalog.Table) bool { return leased.Table(t.QualifiedName()) != t }) {
 		return s.db.HoldLeased(tx, tables)
 	}
@@ -239,24 +232,21 @@ func (st *statement) holdDefinitions(tx *txn.Tx, p *compiled, from *schemaSource
 		}
 		return nil
 	}
-	switch {
-	case from.exact:
+	if from.leased {
 		err = db.HoldLeased(tx, tables)
-	case from.leased: // before format 3 it may lack new indexes
-		return db.Root().HoldTablesSince(tx, tables, from.read)
-	default:
+	} else {
 		err = holdVersions(tx, tables)
 	}
 	if err != nil || !p.locks() {
 		return err
 	}
-	return db.HoldFence(tx, from.exact)
+	return db.HoldFence(tx, from.leased)
 }
 
 // heldTables returns those of a statement's tables whose versions it holds. written has the one that it changes, or nil.
 func heldTables(tx *txn.Tx, all, written []*catalog.Table) []*catalog.Table {
 	switch {
-	case !tx.PerStatement() || tx.Format() < meta.FormatLockModes:
+	case !tx.PerStatement():
 		return all
 	case written[0] == nil:
 		return nil

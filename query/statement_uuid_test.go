@@ -2,16 +2,12 @@ package query_test
 
 import (
 	"errors"
-	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
-	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // A uuid is a key, is sharded by, joined by and counted like other types, whether rows are read by key, as columns or by
@@ -55,30 +51,5 @@ func TestUUIDs(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "UUID", types[0].DatabaseTypeName())
 		require.NoError(t, rows.Close())
-	})
-}
-
-// Nodes of 0.1.0 cannot read uuids: until the upgrade is finished no table has them, and none is sent.
-func TestUUIDsBeforeUpgrade(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWith(t, 2, 4, func(o *cluster.Options) { o.Format = meta.FirstFormat })
-		s := w.Engines[0].Session()
-		defer s.Close(t.Context())
-		const id = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
-		play(t, s, []step{{"create table t (i int primary key, name text)", nil}, {"insert into t values (1, '" + id + "'), (2, 'x')", nil}})
-		for _, sql := range []string{"create table u (id uuid primary key)", "alter table t add u uuid"} {
-			_, err := s.Run(t.Context(), sql)
-			require.Equal(t, sqlstate.FeatureNotSupported, sqlstate.Of(err), sql)
-			require.ErrorContains(t, err, "of type uuid is not supported before the cluster's upgrade is finished")
-		}
-		play(t, s, []step{{"create table u (n name)", []string{"!0A000"}}})
-		play(t, s, []step{{"select i from t where name = '" + id + "'::uuid::text and i < 5", []string{"1"}}, {"select count(distinct gen_random_uuid()) from t", []string{"2"}}})
-		rows, err := rowsOf(t, s, "explain (analyze, dist) select count(*), $1::uuid from t", value.NewText(id))
-		require.NoError(t, err)
-		require.Contains(t, fmt.Sprint(rows), "rows were read by the gateway node", "the parameters go with each fragment")
-		require.NoError(t, w.Node(1).Raise(t.Context(), 2))
-		_, err = w.Node(1).Await(t.Context(), func(s *meta.State) bool { return s.Format == 2 })
-		require.NoError(t, err)
-		play(t, s, []step{{"create table u (id uuid primary key)", nil}, {"alter table t add u uuid", nil}})
 	})
 }

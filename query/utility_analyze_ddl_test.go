@@ -1,15 +1,11 @@
 package query_test
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/harness"
-	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest"
@@ -30,34 +26,29 @@ func (w *testCluster) storedStatistics(t *testing.T) map[uint32]*catalog.Statist
 // An ANALYZE that commits before or after the DDL of an open transaction does not abort it.
 func TestAnalyzeDoesNotAbortDDL(t *testing.T) {
 	t.Parallel()
-	for i, format := range []uint64{3, 5} {
-		for j, level := range []string{"read committed", "repeatable read", "serializable"} {
-			if !slowtest.IsSampled(harness.Seed(), 2, i, j) {
-				continue
-			}
-			virtualtime.Run(t, fmt.Sprintf("format=%d/%s", format, level), func(t *testing.T) {
-				w := bootWith(t, 1, 0, func(o *cluster.Options) { o.Format = format })
-				s, other := streamingSession(t, w.Engines[0]), streamingSession(t, w.Engines[0])
-				for _, c := range []struct {
-					statements []string
-					analyzed   int // tables with statistics afterwards
-				}{
-					{[]string{"alter table a alter v type text", "alter table b shard by hash (k) buckets 2", "alter table a alter v type int using k"}, 2},
-					{[]string{"truncate a"}, 1},
-					{[]string{"drop table a"}, 1},
-					{[]string{"truncate a", "insert into a select g, g from generate_series(1, 3000) g"}, 1},
-				} {
-					sqltest.RunEach(t, s, "create table a (k int primary key, v int)", "create table b (k int primary key)", "insert into a values (1, 1)",
-						"analyze", "begin isolation level "+level, "table b")
-					for _, sql := range append(c.statements, "commit") {
-						run(t, other, "analyze")
-						run(t, s, sql)
-					}
-					require.Len(t, w.storedStatistics(t), c.analyzed, c.statements)
-					run(t, s, "drop table if exists a, b")
+	for _, level := range []string{"read committed", "repeatable read", "serializable"} {
+		virtualtime.Run(t, level, func(t *testing.T) {
+			w := boot(t, 1, 0)
+			s, other := streamingSession(t, w.Engines[0]), streamingSession(t, w.Engines[0])
+			for _, c := range []struct {
+				statements []string
+				analyzed   int // tables with statistics afterwards
+			}{
+				{[]string{"alter table a alter v type text", "alter table b shard by hash (k) buckets 2", "alter table a alter v type int using k"}, 2},
+				{[]string{"truncate a"}, 1},
+				{[]string{"drop table a"}, 1},
+				{[]string{"truncate a", "insert into a select g, g from generate_series(1, 3000) g"}, 1},
+			} {
+				sqltest.RunEach(t, s, "create table a (k int primary key, v int)", "create table b (k int primary key)", "insert into a values (1, 1)",
+					"analyze", "begin isolation level "+level, "table b")
+				for _, sql := range append(c.statements, "commit") {
+					run(t, other, "analyze")
+					run(t, s, sql)
 				}
-			})
-		}
+				require.Len(t, w.storedStatistics(t), c.analyzed, c.statements)
+				run(t, s, "drop table if exists a, b")
+			}
+		})
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -58,42 +57,34 @@ func TestAnalyze(t *testing.T) {
 	})
 }
 
-// ANALYZE counts the rows of many shards exactly and estimates the rest, even if nodes of
-// 0.1.0, which lack its program, are part of the cluster.
+// ANALYZE counts the rows of many shards exactly and estimates the rest.
 func TestAnalyzeOfShards(t *testing.T) {
-	t.Parallel()
-	for _, format := range []uint64{1, 2} {
-		virtualtime.Run(t, fmt.Sprintf("format=%d", format), func(t *testing.T) {
-			w := bootWith(t, 3, 4, func(o *cluster.Options) { o.Format = format }, func(o *txn.Options) {
-				if format == 1 {
-					delete(o.Programs, "query.analyze")
-				}
-			})
-			s := w.Engines[0].Session()
-			play(t, s, []step{
-				{"create table things (i int primary key, few int, half int, skewed int, note text)", nil},
-				{"insert into things select i, i % 7, i / 2, case when i % 10 = 0 then i else -1 end, case when i % 4 = 0 then 'x' end from generate_series(1, 12000) i", nil},
-				{"create table long (i int primary key, text text)", nil},
-			})
-			for i := range 4 { // which are in pieces from format 2 on
-				_, err := s.Run(t.Context(), "insert into long values ($1, $2)", value.NewInt(value.Int4, int64(i)), value.NewText(strings.Repeat(string(rune('a'+i%2)), 400_000)))
-				require.NoError(t, err)
-			}
-			play(t, s, []step{{"analyze", nil}})
-			n := w.Engines[0].Statistics(t.Context(), "things")
-			require.Equal(t, int64(12_000), n.Rows)
-			for c, distinct := range []int{12_000, 7, 6_001, 1_201, 1} {
-				require.InEpsilon(t, distinct, n.Columns[c].Distinct, 0.03, "column %d", c)
-			}
-			require.InDelta(t, 0.75, n.Columns[4].Nulls, 1e-9)
-			require.InDelta(t, 0.9, n.Columns[3].Equal(value.NewInt(value.Int4, -1)), 0.02)
-			require.InDelta(t, 0.5, n.Columns[0].Below(value.NewInt(value.Int4, 6_000), false, false), 0.05)
-			l := w.Engines[0].Statistics(t.Context(), "long")
-			require.Equal(t, int64(4), l.Rows)
-			require.Equal(t, int64(2), l.Columns[1].Distinct)
-			require.Empty(t, l.Columns[1].Common)
+	virtualtime.Test(t, func(t *testing.T) {
+		w := boot(t, 3, 4)
+		s := w.Engines[0].Session()
+		play(t, s, []step{
+			{"create table things (i int primary key, few int, half int, skewed int, note text)", nil},
+			{"insert into things select i, i % 7, i / 2, case when i % 10 = 0 then i else -1 end, case when i % 4 = 0 then 'x' end from generate_series(1, 12000) i", nil},
+			{"create table long (i int primary key, text text)", nil},
 		})
-	}
+		for i := range 4 { // which are in pieces
+			_, err := s.Run(t.Context(), "insert into long values ($1, $2)", value.NewInt(value.Int4, int64(i)), value.NewText(strings.Repeat(string(rune('a'+i%2)), 400_000)))
+			require.NoError(t, err)
+		}
+		play(t, s, []step{{"analyze", nil}})
+		n := w.Engines[0].Statistics(t.Context(), "things")
+		require.Equal(t, int64(12_000), n.Rows)
+		for c, distinct := range []int{12_000, 7, 6_001, 1_201, 1} {
+			require.InEpsilon(t, distinct, n.Columns[c].Distinct, 0.03, "column %d", c)
+		}
+		require.InDelta(t, 0.75, n.Columns[4].Nulls, 1e-9)
+		require.InDelta(t, 0.9, n.Columns[3].Equal(value.NewInt(value.Int4, -1)), 0.02)
+		require.InDelta(t, 0.5, n.Columns[0].Below(value.NewInt(value.Int4, 6_000), false, false), 0.05)
+		l := w.Engines[0].Statistics(t.Context(), "long")
+		require.Equal(t, int64(4), l.Rows)
+		require.Equal(t, int64(2), l.Columns[1].Distinct)
+		require.Empty(t, l.Columns[1].Common)
+	})
 }
 
 // Rows that exist during the whole ANALYZE are counted once, while other rows are written, and shards

@@ -101,9 +101,6 @@ func (st *statement) changeRoles(ctx context.Context) (*Result, error) {
 	change := st.newSchemaChange()
 	err := st.refuseReadOnly(command)
 	if err == nil {
-		err = change.RequireRoles(ctx, command)
-	}
-	if err == nil {
 		err = st.prepareForDDL(ctx, true)
 	}
 	if err != nil {
@@ -180,7 +177,7 @@ func (h ddlHost) HoldsNothing() bool {
 	if h.st.session.running.nested || b.has(ranStatement) && !b.tx.PerStatement() { // the second transaction would move its snapshot
 		return false
 	}
-	return b.tx == nil || !h.st.session.overlay.IsEditing() && !b.has(readTables|lockedTables) && !b.tx.Wrote("", "") && len(b.savepoints) == 0
+	return b.tx == nil || (!h.st.session.overlay.IsEditing() && !b.has(readTables) && !b.tx.Wrote("", "") && len(b.savepoints) == 0)
 }
 
 func (h ddlHost) TableLocks() *tablelock.Holder { return h.st.session.tableLocks(h.Tx()) }

@@ -48,7 +48,8 @@ func (st *statement) listenOrNotify(ctx context.Context) (*Result, error) {
 	var err error
 	switch listen, unlisten, send := n.GetListenStmt(), n.GetUnlistenStmt(), n.GetNotifyStmt(); {
 	case listen != nil:
-		command, err = "LISTEN", s.mailbox.Listen(listen.Conditionname)
+		command = "LISTEN"
+		s.mailbox.Listen(listen.Conditionname)
 	case unlisten != nil:
 		command = "UNLISTEN"
 		s.mailbox.Unlisten(unlisten.Conditionname)

@@ -179,20 +179,6 @@ func TestManyReferencesLockTheTable(t *testing.T) {
 	})
 }
 
-// A transaction that has checked a foreign key without a lock can outlast the raise of the format.
-func TestForeignKeysHoldAcrossTheUpgrade(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := bootWith(t, 2, 2, func(o *cluster.Options) { o.Format = 3 }, func(o *txn.Options) { o.Policy = lock.Detect })
-		s := clientsAt(t, w)
-		sqltest.RunEach(t, s[0], "create table parent (id int primary key)", "create table child (parent int references parent)", "insert into parent values (1)")
-		sqltest.RunEach(t, s[0], "begin", "insert into child values (1)")
-		require.NoError(t, w.Node(1).Raise(t.Context(), 4))
-		time.Sleep(time.Second) // until the other node knows
-		sqltest.RunEach(t, s[1], "begin", "delete from parent", "commit")
-		play(t, s[0], []step{{"commit", []string{"!40001"}}})
-	})
-}
-
 // The search for referring rows does not use an index that was dropped while the DELETE waited.
 func TestDeleterNoticesDroppedIndex(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
@@ -279,17 +265,15 @@ func TestReindexConcurrentlyWaitsForReaders(t *testing.T) {
 	})
 }
 
-// pgbench -i sends this. Before format 4 the TRUNCATE must not take the loaded rows for those of another transaction.
+// pgbench -i sends this. The TRUNCATE must not take the loaded rows for those of another transaction.
 func TestCopyFreezeFollowsTruncate(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		for _, format := range []uint64{3, 4} {
-			s := clientsAt(t, bootWith(t, 1, 2, func(o *cluster.Options) { o.Format = format }, func(*txn.Options) {}))[0]
-			sqltest.RunEach(t, s, "create table t (a int)")
-			for range 2 { // empty, and with rows
-				sqltest.RunEach(t, s, "begin", "truncate t")
-				require.NoError(t, copyBeside(t, s, "copy t from stdin with (freeze)", s, nil))
-				play(t, s, []step{{"commit", nil}, {"select count(*) > 0 from t", []string{"t"}}})
-			}
+		s := clientsAt(t, boot(t, 1, 2))[0]
+		sqltest.RunEach(t, s, "create table t (a int)")
+		for range 2 { // empty, and with rows
+			sqltest.RunEach(t, s, "begin", "truncate t")
+			require.NoError(t, copyBeside(t, s, "copy t from stdin with (freeze)", s, nil))
+			play(t, s, []step{{"commit", nil}, {"select count(*) > 0 from t", []string{"t"}}})
 		}
 	})
 }

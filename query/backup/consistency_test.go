@@ -33,9 +33,8 @@ type checkedCluster struct {
 }
 
 // bootUnfilled starts a checkedCluster without tables.
-func bootUnfilled(t *testing.T, nodes int, format uint64) *checkedCluster {
-	c := &checkedCluster{t: t, nodes: testnodes.Start(t, nodes, func(o *cluster.Options, po *txn.Options) {
-		o.Format = format
+func bootUnfilled(t *testing.T, nodes int) *checkedCluster {
+	c := &checkedCluster{t: t, nodes: testnodes.Start(t, nodes, func(_ *cluster.Options, po *txn.Options) {
 		po.Programs = query.Programs()
 	})}
 	for i, p := range c.nodes.Participants {
@@ -50,7 +49,7 @@ func bootUnfilled(t *testing.T, nodes int, format uint64) *checkedCluster {
 }
 
 func bootChecked(t *testing.T) *checkedCluster {
-	c := bootUnfilled(t, 3, 0)
+	c := bootUnfilled(t, 3)
 	ask(t, c.engines[0], "create table parents (id bigint primary key, code text unique) shard by hash (id) buckets 2",
 		"create table children (id int primary key, parent int references parents, code text references parents (code), tags int[], n numeric)",
 		"create index by_parent on children (parent)", "create index by_tag on children using gin (tags)",
@@ -142,7 +141,7 @@ func TestCheckFindsDamagedTables(t *testing.T) {
 
 func TestCheckFindsRowInWrongPartition(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		c := bootUnfilled(t, 1, 0)
+		c := bootUnfilled(t, 1)
 		ask(t, c.engines[0], "create table task (start int, body text) partition by range ((start + length(body)))",
 			"create table soon partition of task for values from (0) to (4000)", "create table later partition of task default",
 			"insert into task values (1, repeat('x', 3000)), (1, repeat('x', 5000)), (5000, 'x')")

@@ -12,7 +12,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
@@ -105,18 +104,18 @@ func answerOf(t *testing.T, s *query.Session, sql string) (rows []string, code s
 	return rows, code
 }
 
-// A cluster that attaches large values answers like one that keeps them in their rows. It begins with such rows, has a node without
-// replicas, and is split between rows and their attachments. In the end no value is orphaned, and a backup has them all.
-func TestAttachedValuesAgreeWithInlineValues(t *testing.T) {
+// A cluster that attaches large values answers like a single node that is never split. It has a node without replicas,
+// and is split between rows and their attachments. In the end no value is orphaned, and a backup has them all.
+func TestAttachedValuesSurviveSplits(t *testing.T) {
 	first := harness.Seed()
 	for i := range uint64(slowtest.Rounds(1, 4)) {
 		seed := first + i
 		virtualtime.Run(t, fmt.Sprint("seed=", seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))
-			c, inline := bootUnfilled(t, 4, meta.FormatAttachments-1), bootFormat(t, 1, 0, meta.FormatAttachments-1)[0]
+			c, single := bootUnfilled(t, 4), boot(t, 1, 0)[0]
 			run := func(templates ...string) {
 				time.Sleep(50 * time.Millisecond) // so that each level sees the last commit of another node
-				tested, reference := c.engines[r.IntN(len(c.engines))].Session(), inline.Session()
+				tested, reference := c.engines[r.IntN(len(c.engines))].Session(), single.Session()
 				defer tested.Close(t.Context())
 				defer reference.Close(t.Context())
 				for _, template := range templates {
@@ -131,8 +130,6 @@ func TestAttachedValuesAgreeWithInlineValues(t *testing.T) {
 			}
 			pick := func() string { return documentStatements[r.IntN(len(documentStatements))] }
 			run(documentSchema...)
-			require.Empty(t, c.attachments())
-			require.NoError(t, c.nodes.Node(1).Raise(t.Context(), meta.FormatAttachments))
 			for round := range slowtest.Rounds(8, 24) {
 				run(pick(), pick(), documentChanges[r.IntN(len(documentChanges))])
 				run("begin isolation level {read committed|repeatable read|serializable}", pick(), pick(),
@@ -152,14 +149,14 @@ func TestAttachedValuesAgreeWithInlineValues(t *testing.T) {
 			_, err = backup.Restore(t.Context(), restored, open(t, dir), backup.RestoreOptions{Verify: true})
 			require.NoError(t, err)
 			const all = "select md5(d::text) from docs d union all select md5(n::text) from notes n order by 1"
-			require.Equal(t, ask(t, inline, all), ask(t, restored, all))
+			require.Equal(t, ask(t, single, all), ask(t, restored, all))
 		})
 	}
 }
 
 func TestCheckFindsDamagedLargeValues(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		c := bootUnfilled(t, 1, 0)
+		c := bootUnfilled(t, 1)
 		// A bulk load and a rewrite, with more rows than a step reads.
 		ask(t, c.engines[0], "create table t (id int, body text)",
 			"insert into t select g, repeat('x', case when g % 8 = 0 then 2100 end) from generate_series(1, 4800) g", "alter table t add primary key (id)")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/backup"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -143,29 +144,29 @@ func TestCorruptionIsFoundBeforeRestore(t *testing.T) {
 }
 
 // A cluster in an older format can be backed up and restored. It refuses a backup in a newer format.
-func TestFirstFormat(t *testing.T) {
+func TestRestoreAcrossFormats(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		e := bootFormat(t, 2, 4, 1)
+		e := bootFormat(t, 2, 4, meta.MinFormat)
 		ask(t, e[0], "create table t (id int primary key, k int, text text)", "create index t_k on t (k)")
 		insertRows(t, e[0], "t", 1_500)
 		old, dir := t.TempDir(), t.TempDir()
 		m, err := backup.Create(t.Context(), e[1], old, backup.CreateOptions{})
 		require.NoError(t, err)
-		require.EqualValues(t, 1, m.ClusterFormat)
-		for _, format := range []uint64{1, 2} {
+		require.EqualValues(t, meta.MinFormat, m.ClusterFormat)
+		for _, format := range []uint64{meta.MinFormat, meta.Format} {
 			to := bootFormat(t, 1, 0, format)
 			_, err = backup.Restore(t.Context(), to[0], open(t, old), backup.RestoreOptions{Verify: true})
 			require.NoError(t, err)
 			require.Equal(t, "1500|1|1500", ask(t, to[0], "select count(*), min(id), max(id) from t"))
 			require.Equal(t, ask(t, to[0], "select count(*) from t where k + 0 = 3"), ask(t, to[0], "select count(*) from t where k = 3"), "by the index")
 			ask(t, to[0], "create table more (id int primary key)", "insert into more values (1)")
-			if format == 1 {
+			if format == meta.MinFormat {
 				continue
 			}
 			_, err = backup.Create(t.Context(), to[0], dir, backup.CreateOptions{})
 			require.NoError(t, err)
 		}
-		_, err = backup.Restore(t.Context(), bootFormat(t, 1, 0, 1)[0], open(t, dir), backup.RestoreOptions{})
+		_, err = backup.Restore(t.Context(), bootFormat(t, 1, 0, meta.MinFormat)[0], open(t, dir), backup.RestoreOptions{})
 		require.Equal(t, sqlstate.NotInPrerequisiteState, sqlstate.Of(err))
 		require.ErrorContains(t, err, "raise the cluster's format first")
 	})

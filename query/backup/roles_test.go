@@ -8,11 +8,10 @@ import (
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query"
 	"github.com/phantomdb/phantomdb/query/backup"
-	"github.com/phantomdb/phantomdb/query/sqlstate"
 )
 
 // A restored table belongs to the roles with the names that they had, whatever their OIDs are, and never to another role. A
-// restore of the cluster includes the roles. A cluster that still has the first format refuses roles.
+// restore of the cluster includes the roles.
 func TestRestoreRoles(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		e := boot(t, 1, 1)[0]
@@ -43,12 +42,6 @@ func TestRestoreRoles(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, ask(t, other, access))
 		require.Equal(t, `ann|{"search_path=\"\""}|{ann=X/ann,bob=X/ann}`, ask(t, other, "select f(), proconfig, proacl from pg_proc where proname = 'f'"))
-
-		s := bootFormat(t, 1, 1, 1)[0].Session()
-		defer s.Close(t.Context())
-		_, err = s.Run(t.Context(), "create role ann")
-		require.Equal(t, sqlstate.FeatureNotSupported, sqlstate.Of(err))
-		require.ErrorContains(t, err, "CREATE ROLE is not supported before the cluster's upgrade is finished")
 	})
 }
 

@@ -125,7 +125,7 @@ func (s *Schema) AfterCommit(ctx context.Context, tx *txn.Tx, log *catalogedit.L
 	if err != nil || next.Version <= s.Version {
 		return nil, err
 	}
-	next.beginLoad(tx, true)
+	next.beginLoad(true)
 	keys := make([]string, len(log.Edits))
 	for i, e := range log.Edits {
 		keys[i] = s.root.prefix + e.Key

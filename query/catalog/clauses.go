@@ -6,7 +6,7 @@ import (
 )
 
 // Clauses are the parts of a table's definition that tune PostgreSQL's storage and planner. They change no result, and are only kept so
-// that the system catalog and dumps show them. They are immutable. Nodes of format 4 ignore them, and lose them when they alter the table.
+// that the system catalog and dumps show them. They are immutable.
 type Clauses struct {
 	Unlogged bool `json:",omitempty"`
 	// Options are the storage parameters, as name=value.

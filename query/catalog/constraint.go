@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"cmp"
-	"encoding/binary"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
@@ -142,24 +141,6 @@ func (s *Schema) Related(t *Table) (list []*Table) {
 		}
 	}
 	return list
-}
-
-// existenceIndex is the index number of the keys of ExistenceKey. No index has it.
-//
-// It equals largeValueIndex, which is harmless. Existence keys never have a value, so scans for pieces do not
-// return them. Deleting one could only remove a piece if the row's encoded primary key were equal to the
-// piece's random 16-byte ID and number.
-const existenceIndex = 1<<16 - 1
-
-// ExistenceKey returns a lock key for the existence of the row at a key. It never has a value. Deleting a referenced row, or
-// changing its primary key, writes this key. A transaction that inserts a reference to the row holds the key until it commits.
-// It thus conflicts with these two changes only, and not with every UPDATE of the row, as it would if it held the row's own key.
-//
-// An index on the primary key would do the same, but needs a backfill, costs an additional write for each INSERT, and conflicts
-// with new rows when held keys are merged to spans.
-func ExistenceKey(row string) string {
-	at := prefixBytes - 2
-	return row[:at] + string(binary.BigEndian.AppendUint16(nil, existenceIndex)) + row[prefixBytes:]
 }
 
 // Derive returns a value that of computes from the table's definition. If the table has a cache (see resetDerived), the

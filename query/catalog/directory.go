@@ -132,8 +132,8 @@ func (d *Directory) First() *Database {
 }
 
 // CreateDirectory creates the Directory of a cluster that has none. In a new cluster it also creates the database
-// "postgres". If the cluster has tables, it records that any name has meant the first database. Unless the cluster's
-// format is 1, the caller must call it before it creates the first table.
+// "postgres". If the cluster has tables, it records that any name has meant the first database. The caller
+// must call it before it creates the first table.
 func CreateDirectory(ctx context.Context, tx *txn.Tx) (*Directory, error) {
 	d, err := LoadDirectory(ctx, tx, nil)
 	if err != nil || d.Version > 0 {

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/internal/schema/catalogedit"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"
@@ -82,9 +81,7 @@ func (r *Root) StoreEdits(ctx context.Context, tx *txn.Tx, edits []catalogedit.E
 	if err != nil {
 		return err
 	}
-	if tx.Format() >= meta.FormatTableVersions {
-		s.log = r.changesOf(s.Version)
-	}
+	s.log = r.changesOf(s.Version)
 	s.Version++
 	for _, e := range edits {
 		if e.Definition == nil {

@@ -11,7 +11,7 @@ import (
 )
 
 // An Exclusion makes an index that of an EXCLUDE constraint, or of a deferrable UNIQUE one. The entries are not unique: a writer searches
-// them for conflicts. It is immutable, and needs format 5.
+// them for conflicts. It is immutable.
 type Exclusion struct {
 	// Operators has one for each part of the key. Two rows conflict if all are true.
 	Operators []string
@@ -34,8 +34,12 @@ func (t *Table) HasExclusions() bool {
 	return slices.ContainsFunc(t.Indexes, func(x Index) bool { return x.Exclusion() != nil })
 }
 
-// ExclusionKey returns a key that is the same for all rows that can conflict: those whose parts with the operator = are equal. Like an
-// ExistenceKey it never has a value.
+// exclusionIndex is the index number of the keys of ExclusionKey. No index has it. It equals largeValueIndex, which is harmless: these keys
+// never have a value, so scans for pieces do not return them.
+const exclusionIndex = 1<<16 - 1
+
+// ExclusionKey returns a key that is the same for all rows that can conflict: those whose parts with the operator = are equal. It
+// never has a value.
 func (t *Table) ExclusionKey(x *Index, parts []value.Value) string {
 	key := binary.BigEndian.AppendUint16(nil, x.ID)
 	for i, operator := range x.Exclusion().Operators {
@@ -44,5 +48,5 @@ func (t *Table) ExclusionKey(x *Index, parts []value.Value) string {
 		}
 	}
 	hash := xxhash.Sum64(key)
-	return string(binary.BigEndian.AppendUint64(t.appendIndexPrefix(nil, int(hash%uint64(t.Group.Buckets)), existenceIndex), hash))
+	return string(binary.BigEndian.AppendUint64(t.appendIndexPrefix(nil, int(hash%uint64(t.Group.Buckets)), exclusionIndex), hash))
 }

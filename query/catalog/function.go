@@ -35,7 +35,7 @@ type Function struct {
 	Set       bool `json:",omitempty"`
 	Procedure bool `json:",omitempty"`
 	// Language is the language of Body: sql or plpgsql. A body with RETURN or BEGIN ATOMIC is stored SQL in Options. Body then has its
-	// statements without pins, which nodes of 0.5.0 run.
+	// statements without pins, which is all that 0.5.0 has stored.
 	Language, Body string
 	// Strict says that the function is not called if an argument is null, and returns null.
 	Strict bool `json:",omitempty"`
@@ -43,13 +43,13 @@ type Function struct {
 	Volatility string
 	Access     *Access `json:",omitempty"`
 	Comment    string  `json:",omitempty"`
-	// SecurityDefiner says that it runs as its owner, and Settings are its SET clauses in order. Both need meta.FormatFunctionOptions.
+	// SecurityDefiner says that it runs as its owner, and Settings are its SET clauses in order.
 	SecurityDefiner bool              `json:",omitempty"`
 	Settings        []FunctionSetting `json:",omitempty"`
 	// Enforced says that the grants in Access count. 0.2.0 stored those of ALTER DEFAULT PRIVILEGES but ignored them, and did not store
 	// a later GRANT. Enforcing them would lock the grantees out.
 	Enforced bool `json:",omitempty"`
-	// WholeTypes says that it was first created with meta.FormatWholeTypes. Otherwise a text in its signature may have been declared as bpchar.
+	// WholeTypes says that it was first created in format 4 or later. Otherwise a text in its signature may have been declared as bpchar.
 	WholeTypes bool `json:",omitempty" wire:"optional"`
 
 	// Extension has created it. Its language is then c, and its body the signature of the extension's member.
@@ -127,7 +127,7 @@ func (f *Function) HasType(t *Type) bool {
 		slices.ContainsFunc(f.States, func(a Argument) bool { return has(a.Type) })
 }
 
-// HasDomain reports whether a parameter or the result has a domain as its type. Such a function needs meta.FormatWholeTypes.
+// HasDomain reports whether a parameter or the result has a domain as its type.
 func (f *Function) HasDomain() bool {
 	has := func(a Argument) bool { return a.Type.Domain != 0 }
 	return f.Result.Domain != 0 || slices.ContainsFunc(f.Args, has) || slices.ContainsFunc(f.Outputs, has)
@@ -260,7 +260,6 @@ func (s *Schema) PutFunction(tx *txn.Tx, f Function) (next *Schema, err error) {
 
 // putFunction stores a function and the schema's version, and adds the function to s, which must be a new version.
 func (s *Schema) putFunction(tx *txn.Tx, f *Function) error {
-	unpinBeforeUpgrade(tx, f)
 	if body := f.Options.StandardBody(); body != nil {
 		f.Body = storedsql.WithoutPins(body.Text)
 	}

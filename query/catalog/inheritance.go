@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/internal/schema/partition"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
-	"github.com/phantomdb/phantomdb/txn"
 )
 
-// Inheritance is the place of a table among partitions or inheriting tables. It is immutable, and needs format 5.
+// Inheritance is the place of a table among partitions or inheriting tables. It is immutable.
 type Inheritance struct {
 	// Parents are qualified names. A child has the columns of its parents by name, in any order.
 	Parents []string `json:",omitempty"`
@@ -21,8 +19,8 @@ type Inheritance struct {
 	Key      *Index             `json:",omitempty"`
 	// Bound is set for a partition.
 	Bound *partition.Bound `json:",omitempty"`
-	// Linked says that a partition has links: KeyParent, Index.Parent, ForeignKey.Parent and Trigger.Inherited. They need
-	// meta.FormatInheritanceLinks. Without them, equal definitions tell what it has from its parent.
+	// Linked says that a partition has links: KeyParent, Index.Parent, ForeignKey.Parent and Trigger.Inherited. Format 5
+	// stored none. Without them, equal definitions tell what it has from its parent.
 	Linked bool `json:",omitempty"`
 	// KeyParent is Index.Parent for the primary key.
 	KeyParent uint16 `json:",omitempty"`
@@ -51,13 +49,6 @@ func (t *Table) Unlink() {
 	}
 	for i := range t.Triggers {
 		t.Triggers[i].Inherited = false
-	}
-}
-
-// unlinkBeforeUpgrade keeps links out of a definition while older nodes may change its parent without them.
-func unlinkBeforeUpgrade(tx *txn.Tx, t *Table) {
-	if t.Inheritance != nil && t.Inheritance.Linked && tx.Format() < meta.FormatInheritanceLinks {
-		t.Unlink()
 	}
 }
 

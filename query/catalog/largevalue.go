@@ -19,18 +19,18 @@ import (
 // DROP TABLE include them. The row has references to them. The transaction that writes or deletes the row also writes or deletes its
 // pieces. Pieces are immutable: an UPDATE that does not change a value keeps them.
 //
-// The pieces are attachments of the row, and so in its shard: see mvcc.IsAttachment. Before meta.FormatAttachments, or if the row's key is
-// too long for that, they follow the indexes of the bucket. That can be another shard, so only very long rows have such pieces.
+// The pieces are attachments of the row, and so in its shard: see mvcc.IsAttachment. If they were written before format 5, or the row's
+// key is too long for that, they follow the indexes of the bucket. That can be another shard, so only very long rows have such pieces.
 const (
 	// MaxRowBytes is the total length of a row's values above which the longest ones are stored out of line even if they cannot be
-	// attached. Nodes before meta.FormatAttachments look for the pieces of no other row.
+	// attached.
 	MaxRowBytes = 256 << 10
 	// minOutOfLineBytes is the length from which a value is attached. It must not be raised: deleting a row with only shorter values
 	// does not look for pieces.
 	minOutOfLineBytes = 2 << 10
 	// PieceBytes is the length of all pieces of a value but the last.
 	PieceBytes = 1 << 20
-	// largeValueIndex is the index number in the keys of pieces. No index has it. Existence keys share it: see existenceIndex.
+	// largeValueIndex is the index number in the keys of pieces. No index has it. Exclusion keys share it: see exclusionIndex.
 	largeValueIndex = 1<<16 - 1
 )
 

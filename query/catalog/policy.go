@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// RowSecurity has the row-level security of a table. It is immutable, and needs format 5.
+// RowSecurity has the row-level security of a table. It is immutable.
 type RowSecurity struct {
 	// Enabled says that roles see and change only the rows that a policy allows. Forced says that this includes the owner.
 	Enabled, Forced bool     `json:",omitempty"`

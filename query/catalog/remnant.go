@@ -14,8 +14,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// DDL records a remnant by table and index. From meta.FormatRemnantQueue on the sweep moves it to a queue by the time of the drop, and
-// does not read it again until it is due. All databases share these keys, because dropping a database leaves remnants.
+// DDL records a remnant by table and index. The sweep moves it to a queue by the time of the drop, and does not read it again until it is due.
+// All databases share these keys, because dropping a database leaves remnants.
 const (
 	remnantKeys       = Home + "remnant/"
 	queuedRemnantKeys = remnantKeys + "queue/" // sorts after the others
@@ -101,7 +101,7 @@ func (r *Remnant) Hold(ctx context.Context, tx *txn.Tx) (bool, error) {
 // Forget deletes the remnant's record. The caller must have removed all its keys.
 func (r *Remnant) Forget(tx *txn.Tx) error { return tx.Delete(r.key()) }
 
-// Enqueue moves a result of NewRemnants to the queue of DueRemnants. It needs meta.FormatRemnantQueue.
+// Enqueue moves a result of NewRemnants to the queue of DueRemnants.
 func (r *Remnant) Enqueue(tx *txn.Tx) error {
 	queued := *r
 	queued.storedKey = remnantQueueAt(r.Dropped) + r.key()[len(remnantKeys):]

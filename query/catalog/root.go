@@ -21,8 +21,8 @@ const (
 type Root struct {
 	id     uint32
 	prefix string
-	// versionKey has the schema's version. definitionsKey is written when the database is dropped, and before meta.FormatTableVersions when
-	// an existing definition changes. Most transactions read the first and hold the second.
+	// versionKey has the schema's version. definitionsKey is written when the database is dropped.
+	// Most transactions read the first and hold the second.
 	versionKey, definitionsKey string
 }
 

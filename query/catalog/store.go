@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/value"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"
@@ -26,8 +25,8 @@ func Load(ctx context.Context, tx *txn.Tx, known func(version uint64) *Schema) (
 // Load returns the tables that a transaction sees. known returns a schema by its version, nil if it does not
 // have it, and may be nil itself.
 //
-// At every isolation level, the transaction fails at its commit if the database has been dropped since, or before format 3 if any
-// definition has changed. It must call HoldTableVersion for the tables that it depends on.
+// At every isolation level, the transaction fails at its commit if the database has been dropped since. It must call HoldTableVersion for the
+// tables that it depends on.
 func (r *Root) Load(ctx context.Context, tx *txn.Tx, known func(version uint64) *Schema) (s *Schema, err error) {
 	return r.loadAndHold(ctx, tx, known, nil)
 }
@@ -74,7 +73,7 @@ func (r *Root) load(ctx context.Context, tx *txn.Tx, known func(version uint64) 
 			return k, nil
 		}
 	}
-	s.beginLoad(tx, earlier != nil)
+	s.beginLoad(earlier != nil)
 	if done, err := s.loadChanges(ctx, tx, earlier); done || err != nil {
 		return s, err
 	}
@@ -91,13 +90,11 @@ func (r *Root) load(ctx context.Context, tx *txn.Tx, known func(version uint64) 
 }
 
 // beginLoad prepares a result of readCounters for its objects.
-func (s *Schema) beginLoad(tx *txn.Tx, persistent bool) {
+func (s *Schema) beginLoad(persistent bool) {
 	if persistent {
 		s.Tables, s.tables, s.sequences = nil, newPersistentMap[Table](), newPersistentMap[Sequence]()
 	}
-	if tx.Format() >= meta.FormatTableVersions {
-		s.log = s.root.changesOf(s.Version)
-	}
+	s.log = s.root.changesOf(s.Version)
 }
 
 // decodeVersion decodes the version row, and returns a schema without tables. The row has the version and the
@@ -262,17 +259,12 @@ func (s *Schema) outdateTable(tx *txn.Tx, t *Table) error {
 	return errors.Join(s.outdateLeases(tx), ChangeTableVersion(tx, t))
 }
 
-// outdateLeases notes that a transaction changes what a lease of the schema vouches for: see ChangesDefinitions. Before
-// meta.FormatTableVersions that aborts all concurrent writers, because not all of them hold the versions of their tables.
+// outdateLeases notes that a transaction changes what a lease of the schema vouches for: see ChangesDefinitions.
 func (s *Schema) outdateLeases(tx *txn.Tx) error {
-	r := s.rootOrFirst()
-	switch {
-	case tx.Format() < meta.FormatTableVersions:
-		return tx.Put(r.definitionsKey, nil)
-	case s.defersEdits(): // its commit ends the leases anyway
+	if s.defersEdits() { // its commit ends the leases anyway
 		return nil
 	}
-	return tx.Delete(r.prefix + outdatedKey)
+	return tx.Delete(s.rootOrFirst().prefix + outdatedKey)
 }
 
 // nextVersion returns a copy of the schema with the next version number.
@@ -403,8 +395,6 @@ func (s *Schema) withoutTable(tx *txn.Tx, t *Table) (*Schema, error) {
 // putTable sets a table's Dependencies, stores the table and the schema's version, and adds the table to s, which must
 // be a new version.
 func (s *Schema) putTable(tx *txn.Tx, t *Table) error {
-	unpinBeforeUpgrade(tx, t)
-	unlinkBeforeUpgrade(tx, t)
 	if d := s.DependenciesOf(t); d != nil || t.Dependencies != nil {
 		t.Dependencies = d
 	}

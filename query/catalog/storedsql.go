@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/txn"
@@ -117,13 +116,6 @@ func repin(d sqlOwner, numbers map[uint32]uint32) {
 	})
 }
 
-// unpinBeforeUpgrade removes the pins of a new definition while nodes that would ignore them can join the cluster.
-func unpinBeforeUpgrade(tx *txn.Tx, d sqlOwner) {
-	if tx.Format() < meta.FormatPinnedCalls {
-		repin(d, nil)
-	}
-}
-
 // FindSQL returns the stored SQL whose text passes a test: that of tables and views, of domains and of functions, each in the order
 // of creation. It allocates nothing for a definition without such text.
 func (s *Schema) FindSQL(test func(sql string) bool) (list []StoredSQL) {
@@ -180,9 +172,6 @@ func (s *Schema) ReplaceSQL(tx *txn.Tx, parts []StoredSQL, rewrite func(StoredSQ
 	tables, domains, functions := map[*Table]*Table{}, map[*Type]*Type{}, map[*Function]*Function{}
 	for _, p := range parts {
 		text := rewrite(p)
-		if tx.Format() < meta.FormatPinnedCalls {
-			text = storedsql.WithoutPins(text)
-		}
 		switch {
 		case text == p.Text:
 		case p.Table != nil:

@@ -28,7 +28,7 @@ type Table struct {
 	Group Group
 	Shard []int
 	// AutoSharded says that SetAutoSharding has chosen both, and does so again for another primary key. If the table is hashed, its
-	// indexes that do not begin with the shard key are ordered. It needs meta.FormatOrderedTables.
+	// indexes that do not begin with the shard key are ordered.
 	AutoSharded bool `json:",omitempty"`
 	// Moving is the target to which the rows are being copied, or nil. The table is read-only while it is set.
 	Moving *Move `json:",omitempty"`
@@ -52,9 +52,9 @@ type Table struct {
 	// ForeignKeysOff says that changes of its rows enforce no foreign keys, after DISABLE TRIGGER ALL in format 5 or 6.
 	ForeignKeysOff bool `json:",omitempty" wire:"optional"`
 	// WholeTypes says that its checks, indexes and generated columns follow all rules for bpchar and collations. Without it they
-	// keep those of format 3, by which their stored results were computed. It needs meta.FormatWholeTypes.
+	// keep those of format 3, by which their stored results were computed.
 	WholeTypes bool `json:",omitempty" wire:"optional"`
-	// SecondVersionKey says which key HoldTableVersion holds: see Schema.AlterInSteps. It needs format 3.
+	// SecondVersionKey says which key HoldTableVersion holds: see Schema.AlterInSteps.
 	SecondVersionKey bool `json:",omitempty" wire:"optional"`
 	// Triggers are in no order. See TriggersFor.
 	Triggers []Trigger `json:",omitempty"`
@@ -126,7 +126,7 @@ type Column struct {
 	Generated string `json:",omitempty"`
 	// Domain is the QualifiedName of the column's domain, whose base type Type is. It is empty if there is none.
 	Domain string `json:",omitempty"`
-	// ASCIICase says that only ASCII letters have a case, as with COLLATE "C". It needs meta.FormatStoredSQL.
+	// ASCIICase says that only ASCII letters have a case, as with COLLATE "C".
 	ASCIICase bool `json:",omitempty" wire:"optional"`
 	// Former is the column's missing value, like PostgreSQL's attmissingval: the text of its value in rows that were
 	// stored before the column was added. nil means null.
@@ -179,13 +179,13 @@ type Index struct {
 	// Columns are the columns of the key. Negative numbers refer to Expressions: -1 is the first.
 	Columns []int
 	Unique  bool
-	// NullsNotDistinct says that a unique index takes nulls for equal. It needs meta.FormatStoredSQL.
+	// NullsNotDistinct says that a unique index takes nulls for equal.
 	NullsNotDistinct bool `json:",omitempty" wire:"optional"`
 	// Constraint says that the index implements a constraint, and can only be dropped with it.
 	Constraint bool
 	// Filling says that the index is still being built: writes maintain it, but queries do not use it.
 	Filling bool
-	// Build is the ID of the Build that fills it, 0 in a cluster with older releases.
+	// Build is the ID of the Build that fills it, 0 if format 1 has begun it.
 	Build uint64 `json:",omitempty"`
 	// Expressions are computed parts of the key. Condition is the predicate of a partial index, as SQL. Reads are the columns that
 	// both refer to. See Table.Computed.

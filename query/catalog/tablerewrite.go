@@ -13,7 +13,7 @@ import (
 type Move struct {
 	ID    uint32
 	Group Group
-	// Build is the ID of the Build, 0 in a cluster with older releases.
+	// Build is the ID of the Build, 0 if format 1 has begun it.
 	Build uint64 `json:",omitempty"`
 	// AutoSharded is that of the new table.
 	AutoSharded bool `json:",omitempty"`

@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -93,26 +92,14 @@ func ChangeTableVersion(tx *txn.Tx, t *Table) error {
 	return errors.Join(tx.Delete(versionKeyOf(t, false)), tx.Delete(versionKeyOf(t, true))) // t may be older than an AlterInSteps
 }
 
-// LockTableVersion locks a table against other calls of LockTableVersion. skipped is true if another transaction holds the lock
-// and the options have NoWait.
-func LockTableVersion(ctx context.Context, tx *txn.Tx, t *Table, o txn.LockOptions) (skipped bool, err error) {
-	return LockTablePart(ctx, tx, t, "", o)
-}
-
-// LockTablePart is LockTableVersion for a further lock of the table, which has a name and no other meaning.
-func LockTablePart(ctx context.Context, tx *txn.Tx, t *Table, part string, o txn.LockOptions) (skipped bool, err error) {
-	left, err := tx.Lock(ctx, []string{versionKeyOf(t, false) + part}, o)
-	return len(left) > 0, err
-}
-
-// AlterSparingWriters is Alter for a change on which no writer depends, such as that of a comment. From format 3 on it aborts none.
+// AlterSparingWriters is Alter for a change on which no writer depends, such as that of a comment. It aborts none.
 func (s *Schema) AlterSparingWriters(tx *txn.Tx, t *Table) (next *Schema, err error) {
 	next = s.nextVersion()
 	return next, errors.Join(next.invalidateLoadedSchemas(tx, t.Namespace), next.putTable(tx, t))
 }
 
 // AlterInSteps is AlterSparingWriters for a change that is complete only after AbortOldWriters. t must be a copy. It aborts the writers
-// that an earlier call has spared. It needs format 3.
+// that an earlier call has spared.
 func (s *Schema) AlterInSteps(tx *txn.Tx, t *Table) (next *Schema, err error) {
 	if err := s.AbortOldWriters(tx, t); err != nil {
 		return nil, err
@@ -124,17 +111,4 @@ func (s *Schema) AlterInSteps(tx *txn.Tx, t *Table) (next *Schema, err error) {
 // AbortOldWriters aborts the writers of a table that use the definition before its last AlterInSteps.
 func (s *Schema) AbortOldWriters(tx *txn.Tx, t *Table) error {
 	return errors.Join(s.invalidateLoadedSchemas(tx, t.Namespace), tx.Delete(versionKeyOf(t, !t.SecondVersionKey)))
-}
-
-// OutdatedTables returns the IDs of the tables of which the commit of tx aborts all writers.
-func (s *Schema) OutdatedTables(tx *txn.Tx) (ids []uint32) {
-	if !tx.Wrote(tableVersionKeys, tableVersionKeys+"\xff") {
-		return nil
-	}
-	for t := range s.AllTables() {
-		if key := tableVersionKey(t); tx.Wrote(key, key+"\x00") {
-			ids = append(ids, t.ID)
-		}
-	}
-	return ids
 }

@@ -25,7 +25,7 @@ type Trigger struct {
 	OldTable string `json:",omitempty"`
 	NewTable string `json:",omitempty"`
 	Disabled bool   `json:",omitempty"`
-	// The fields below need format 5. OnReplica says that it fires if session_replication_role is replica, and OnlyReplica only then.
+	// OnReplica says that it fires if session_replication_role is replica, and OnlyReplica only then.
 	OnReplica, OnlyReplica bool `json:",omitempty" wire:"optional"`
 	// Instead says that it replaces the change of a view's row. Before is then set too.
 	Instead bool `json:",omitempty" wire:"optional"`

@@ -7,8 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/internal/types/function"
 )
 
-// BuiltInTriggerKey returns the Trigger.Function of a built-in trigger function, and "" if there is none with the name. These need
-// meta.FormatStoredSQL.
+// BuiltInTriggerKey returns the Trigger.Function of a built-in trigger function, and "" if there is none with the name.
 func BuiltInTriggerKey(name string) string {
 	if name != "tsvector_update_trigger" && name != "tsvector_update_trigger_column" {
 		return ""

@@ -248,7 +248,6 @@ func (s *Schema) CreateType(tx *txn.Tx, t Type) (next *Schema, err error) {
 
 // putType stores a type and the schema's version, and adds the type to s, which must be a new version.
 func (s *Schema) putType(tx *txn.Tx, t *Type) error {
-	unpinBeforeUpgrade(tx, t)
 	b, err := json.Marshal(t)
 	if err != nil {
 		return err

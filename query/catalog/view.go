@@ -50,8 +50,7 @@ func (t *Table) Kind() string {
 	return "table"
 }
 
-// CreateView creates a view. It returns the view with its IDs, and the new schema. The caller must check that the cluster
-// supports meta.FormatViews.
+// CreateView creates a view. It returns the view with its IDs, and the new schema.
 func (s *Schema) CreateView(tx *txn.Tx, t *Table) (created *Table, next *Schema, err error) {
 	c := *t
 	next = s.nextVersion()

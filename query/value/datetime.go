@@ -14,21 +14,6 @@ var (
 	endTimestamp = daysSinceEpoch(294_247, 1, 1) * microsPerDay
 )
 
-// The days of the years 1 and 10000, between which 0.1.0 has its dates and timestamps.
-const year1, year10000 = -719_162, 2_932_897
-
-// ExtendedYear reports whether v is a finite date or timestamp outside the years 1 to 9999.
-func (v Value) ExtendedYear() bool {
-	if !v.kind.Day() || isInfinite(v.n) {
-		return false
-	}
-	day := v.n
-	if v.kind != Date {
-		day, _ = splitTimestamp(v.n)
-	}
-	return day < year1 || day >= year10000
-}
-
 // daysSinceEpoch returns the number of days from 1970-01-01 to a date. The year 0 is 1 BC. A day or month beyond the last one
 // continues in the next month or year.
 func daysSinceEpoch(year, month, day int) int64 {

@@ -207,12 +207,6 @@ func (t Type) String() string {
 	return fmt.Sprintf("%v(%d,%d)", t.Kind, t.Size, t.Scale)
 }
 
-// Wide reports whether the type is a numeric(p, s) beyond those of 0.1.0, whose values are all Decimals: p up
-// to MaxDigits, and s from 0 to p.
-func (t Type) Wide() bool {
-	return t.Kind == Numeric && (t.Size > MaxDigits || t.Scale < 0 || t.Scale > t.Size)
-}
-
 // maxDeclaredDigits bounds the precision and the scale of the type numeric(p, s).
 const maxDeclaredDigits = 1000
 

@@ -13,6 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness"
 	"github.com/phantomdb/phantomdb/query"
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/executor/exec"
 	"github.com/phantomdb/phantomdb/query/internal/schema/mirror"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest/testnodes"
@@ -69,11 +70,6 @@ func BootWaiting(t *testing.T, nodes, buckets int) *Cluster {
 	return Boot(t, nodes, buckets, func(o *txn.Options) { o.Policy = lock.Detect })
 }
 
-// BootWithoutTableLocks starts a cluster of the last format in which DDL and foreign keys abort writers instead of waiting for them.
-func BootWithoutTableLocks(t *testing.T, nodes, buckets int) *Cluster {
-	return BootWith(t, nodes, buckets, func(o *cluster.Options) { o.Format = meta.FormatLockModes - 1 }, func(o *txn.Options) { o.Policy = lock.Detect })
-}
-
 // ProgramsOf are Programs whose fragments reserve their memory from a given limit.
 func ProgramsOf(m *exec.Memory) map[string]txn.Program {
 	return rowsource.Programs(m, mirror.New(rowsource.MirrorBytes), new(sqlstate.Defects))
@@ -116,3 +112,18 @@ func Rounds(quick, standard int) int {
 // Pause lets a background client wait for some round trips. Work takes no virtual time, so without it the client's
 // statements would far outnumber those of the test.
 func Pause(rng *rand.Rand) { time.Sleep(time.Duration(rng.IntN(30)) * testnodes.Latency) }
+
+// ChangeCatalog calls change with the first database, and waits until the leases of its earlier schema have ended.
+// It needs virtual time.
+func (w *Cluster) ChangeCatalog(t *testing.T, change func(*txn.Tx, *catalog.Schema) error) {
+	c, err := txn.NewClient(w.Node(1), w.Participants[0], txn.ClientOptions{Level: txn.Serializable})
+	require.NoError(t, err)
+	require.NoError(t, c.Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
+		schema, err := catalog.Load(t.Context(), tx, nil)
+		if err != nil {
+			return err
+		}
+		return change(tx, schema)
+	}))
+	time.Sleep(time.Minute)
+}

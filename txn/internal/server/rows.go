@@ -51,9 +51,6 @@ func (r *Rows) Replica() (node uint64, leads bool) {
 	return uint64(r.replica.Node().ID()), r.replica.Leads()
 }
 
-// Format returns the cluster's format, as far as this node knows. A program's answer must not need a later one.
-func (r *Rows) Format() uint64 { return r.replica.Node().Format() }
-
 // Complete reports whether the store has all rows of the span as versions. Otherwise recently
 // committed ones are still intents, or the call carries writes, which only Scan and Get consider. It is also false where a
 // program runs only to read a few rows, and should build no cache.

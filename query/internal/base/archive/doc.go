@@ -13,7 +13,6 @@
 //
 // # Reading
 //
-// Nodes that store the rows build the blocks, with a program of txn.Tx.Compute. While the cluster has format 1, some
-// nodes may lack that program; the node that executes the command then reads the rows with scans. The results are
-// identical.
+// Nodes that store the rows build the blocks, with a program of txn.Tx.Compute. If a shard splits meanwhile, the node that
+// executes the command reads the rows with scans. The results are identical.
 package archive

@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// ReadProgram is the name of Program in txn.Options.Programs. All nodes have it from the cluster format meta.FormatDataPrograms on.
+// ReadProgram is the name of Program in txn.Options.Programs.
 const ReadProgram = "query.backup"
 
 // Program builds a block of the rows of a span, on a node that stores them. arg is Read.Known.
@@ -60,10 +60,7 @@ func (s *Server) read(ctx context.Context, q *Read) (*Block, error) {
 		return nil, err
 	}
 	defer tx.Rollback(ctx)
-	var b *Block
-	if view, _ := s.Node.View(); view.Format >= meta.FormatDataPrograms {
-		b, err = s.buildBlockAtReplica(ctx, tx, span, q.Known)
-	}
+	b, err := s.buildBlockAtReplica(ctx, tx, span, q.Known)
 	if b == nil && (err == nil || errors.Is(err, cluster.ErrSplit)) {
 		b, err = buildBlockByScan(ctx, tx, span, q.Known)
 	}

@@ -6,7 +6,10 @@
 // parts need no entry here. The files never change: each has the parts of the first release of its format. That
 // release adds the file, and from then on a new part needs a higher meta.Format:
 //
-//	go test ./query/internal/executor/exec -run TestWireFormat -describe ../internal/base/released/6.txt
+//	go test ./query/internal/executor/exec -run TestWireFormat -describe ../internal/base/released/7.txt
+//
+// A function is sent as its place among the overloads in these lists. So a line that ends in "removed" and a number keeps the place of
+// an overload that no node sends any more.
 //
 // Stored SQL can also name what only the client's node evaluates: the functions of the system catalog. catalog.txt has
 // them with their first formats, and each release appends its own.

@@ -12,6 +12,9 @@ import (
 //go:embed *.txt
 var files embed.FS
 
+// firstFormat has the first list. It is meta.MinFormat.
+const firstFormat = 6
+
 // A list is the lines of all files.
 type list struct {
 	since  map[string]uint64
@@ -21,7 +24,7 @@ type list struct {
 
 var loadList = sync.OnceValue(func() *list {
 	l := &list{since: map[string]uint64{}}
-	for format := uint64(1); ; format++ {
+	for format := uint64(firstFormat); ; format++ {
 		text, err := files.ReadFile(fmt.Sprintf("%d.txt", format))
 		if err != nil {
 			l.addCatalog()

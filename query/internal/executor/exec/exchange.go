@@ -85,7 +85,7 @@ type exchangeBuffer struct {
 }
 
 // partitionRows runs op, the fragment's i-th input, and returns its encoded rows by the bucket that receives them.
-// It returns errTooLarge if they exceed the limits or the cluster's format.
+// It returns errTooLarge if they exceed the limits.
 func (o *gatherOp) partitionRows(r *run, op operator, i int) ([][]byte, error) {
 	columns := o.Sent[i].Outputs()
 	from, err := o.layouts[i].indexes(columns)
@@ -105,9 +105,6 @@ func (o *gatherOp) partitionRows(r *run, op operator, i int) ([][]byte, error) {
 			return nil, err
 		}
 		if b != nil {
-			if !r.input.canSend(b) {
-				return nil, errors.Join(errTooLarge, r.reserve(-d.bytes))
-			}
 			if d.add(b); d.rows.Rows < batch.Size*len(d.encoded) && d.textBytes < maxSpareBytes { // about one batch for each bucket
 				continue
 			}

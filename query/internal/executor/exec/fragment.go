@@ -60,11 +60,11 @@ type request struct {
 	inputs   [][]byte
 	keys     []span // the keys to read; nil: the condition of the fragment determines them
 	report   bool   // whether to report what the operators do
-	// divisible says that the answer may have parts. It needs meta.FormatOrderedTables.
+	// divisible says that the answer may have parts.
 	divisible bool
-	// isSmall asks for answerTooLarge as soon as the run needs more than a statement may without a grant. Releases up to 0.3.0 ignore it.
+	// isSmall asks for answerTooLarge as soon as the run needs more than a statement may without a grant.
 	isSmall bool
-	// halvings says how often MaxAnswerBytes is halved for this request: see reserveAnswers. Releases up to 0.4.0 ignore it.
+	// halvings says how often MaxAnswerBytes is halved for this request: see reserveAnswers.
 	halvings byte
 }
 
@@ -327,9 +327,6 @@ func (s *Server) runProgram(ctx context.Context, p *Program, in *Input, q *reque
 		most, admitter = smallFragmentBytes, refuser{}
 	}
 	err = p.RunAdmitted(ctx, in, admitter, func(b *batch.Batch) error {
-		if !in.canSend(b) {
-			return errTooLarge
-		}
 		if most < MaxAnswerBytes && len(out)+textBytes(b.Columns, b.SelectedRows()) > most { // one batch of a mirror can be far larger
 			return errTooLarge
 		}

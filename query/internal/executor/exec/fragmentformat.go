@@ -5,9 +5,9 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/internal/base/released"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
-	"github.com/phantomdb/phantomdb/query/internal/types/batch"
 	"github.com/phantomdb/phantomdb/query/internal/types/function"
 	"github.com/phantomdb/phantomdb/query/value"
 )
@@ -18,7 +18,7 @@ type wireNamed interface{ Wire() string }
 // minFormat returns the least cluster format in which a node can run the fragment, and the part that needs
 // it. Zero values are not encoded, so they need none.
 func (f *fragment) minFormat() (format uint64, what string) {
-	format = 1
+	format = meta.MinFormat
 	note := func(line string) {
 		if since := released.Since(line); since > format {
 			format, what = since, line
@@ -40,9 +40,6 @@ func visitSent(v reflect.Value, note func(line string)) {
 			note(w.Wire())
 			return
 		}
-		if e, ok := v.Interface().(*plan.Expr); ok && plan.ParsesClockWord(e) {
-			note("clock word") // older nodes read their own clock, and not the start of the transaction
-		}
 		visitSent(v.Elem(), note)
 	case reflect.Slice, reflect.Array:
 		for i := range v.Len() {
@@ -51,19 +48,7 @@ func visitSent(v reflect.Value, note func(line string)) {
 	case reflect.Struct:
 		if x, ok := v.Interface().(value.Value); ok {
 			note(enumeratorLine(reflect.ValueOf(x.Kind())))
-			if x.ExtendedYear() || x.Infinite() {
-				note("extended year")
-			}
-			if x.Kind() == value.Numeric && exceedsFirstFormat(x) {
-				note("wide numeric")
-			}
 			return
-		}
-		if t, ok := v.Interface().(value.Type); ok && t.Wide() {
-			note("wide numeric")
-		}
-		if t, ok := v.Interface().(value.Type); ok && t.Size != 0 && plan.ScalarType(t).Kind == value.Interval {
-			note("interval fields")
 		}
 		note("type " + wireType(v.Type()))
 		if w, ok := v.Interface().(plan.Windowed); ok && w.Agg == nil {
@@ -102,38 +87,3 @@ var (
 	_ wireNamed = (*function.Scalar)(nil)
 	_ wireNamed = (*function.Aggregate)(nil)
 )
-
-// A formatSource is a Source that knows the cluster's format.
-type formatSource interface{ Format() uint64 }
-
-// exceedsFirstFormat reports whether v is a numeric, date or timestamp that nodes of format 1 cannot read.
-func exceedsFirstFormat(v value.Value) bool {
-	return v.Kind() == value.Numeric && v.InlineDecimal().Scale() > value.MaxDigits || v.ExtendedYear() || v.Infinite()
-}
-
-// canSend reports whether all nodes can read the selected rows of b. If not, the fragment runs on the client's node. Rounding the
-// values instead would make them differ from those that are not sent, and joins would lose rows.
-func (in *Input) canSend(b *batch.Batch) bool {
-	if in.format() != 1 {
-		return true
-	}
-	for _, v := range b.Columns {
-		if v.Kind != value.Numeric && !v.Kind.Day() {
-			continue
-		}
-		for _, i := range b.SelectedRows() {
-			if exceedsFirstFormat(v.Value(int(i))) {
-				return false
-			}
-		}
-	}
-	return true
-}
-
-// format returns the cluster's format, 0 if it is unknown. A fragment learns it from its source.
-func (in *Input) format() uint64 {
-	if s, ok := in.Source.(formatSource); ok && in.Format == 0 {
-		return s.Format()
-	}
-	return in.Format
-}

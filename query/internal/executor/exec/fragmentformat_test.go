@@ -35,7 +35,7 @@ var lastOf = []any{plan.Let, plan.GreaterEqual, plan.Anti, plan.Except, plan.Gro
 // described is what fragments of this program can be made of, as package released has it.
 func described(tb testing.TB) []string {
 	tb.Helper()
-	lines, seen := map[string]bool{"wide numeric": true, "extended year": true, "clock word": true}, map[reflect.Type]bool{}
+	lines, seen := map[string]bool{}, map[reflect.Type]bool{}
 	var walk func(reflect.Type)
 	walk = func(t reflect.Type) {
 		if seen[t] {
@@ -80,6 +80,9 @@ func TestWireFormat(t *testing.T) {
 		require.NoError(t, os.WriteFile(*describeTo, []byte(strings.Join(today, "\n")+"\n"), 0o600))
 	}
 	for _, line := range released.Lines("") {
+		if strings.Contains(line, " removed") { // it keeps the place of an overload that no node sends
+			continue
+		}
 		require.Contains(t, today, line, "nodes of an earlier version send this, or would misunderstand what is there instead: "+
 			"leave it, and add a field, enumerator or function of another name")
 	}
@@ -96,10 +99,10 @@ func TestRenamedOperatorKeepsItsWireName(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(code), "*plan.Sifted")
 	format, what := f.minFormat()
-	require.EqualValues(t, meta.FirstFormat, format, what)
+	require.EqualValues(t, meta.MinFormat, format, what)
 }
 
-// needs finds everything in a fragment that the first format does not have.
+// minFormat finds everything in a fragment that meta.MinFormat does not have.
 func TestFormatNeededByFragment(t *testing.T) {
 	column := &plan.Expr{Op: plan.Column, ID: 1, Type: value.Type{Kind: value.Int4}}
 	abs := function.Scalars("abs")[0]
@@ -112,31 +115,14 @@ func TestFormatNeededByFragment(t *testing.T) {
 		"enumerator":   {fragment{&plan.Limit{Count: &plan.Expr{Op: 200}}, nil}, "enumerator plan.Op 200"},
 		"kind":         {fragment{&plan.Received{Types: []value.Type{{Kind: 99}}}, nil}, "enumerator value.Kind 99"},
 		"function":     {fragment{&plan.Filter{Cond: &plan.Expr{Func: &function.Scalar{Name: "abs", Args: []value.Kind{value.Bytea}}}}, nil}, "scalar abs 8>0"},
-		"wide value":   {fragment{&plan.Filter{Cond: &plan.Expr{Value: value.NewWide("NaN")}}, nil}, "wide numeric"},
-		"long scale":   {fragment{&plan.Filter{Cond: &plan.Expr{Value: value.NewDecimal(value.DecimalOf(1, 39))}}, nil}, "wide numeric"},
-		"year":         {fragment{&plan.Filter{Cond: &plan.Expr{Value: value.NewDate(-800_000)}}, nil}, "extended year"},
-		"wide type":    {fragment{&plan.Received{Types: []value.Type{{Kind: value.Numeric, Size: 39}}}, nil}, "wide numeric"},
-		"clock word":   {fragment{&plan.Filter{Cond: plan.Convert(plan.ColumnRef(1, value.Type{Kind: value.Text}), value.Type{Kind: value.Date})}, nil}, "clock word"},
-		"plain date":   {fragment{&plan.Filter{Cond: &plan.Expr{Op: plan.Cast, Type: value.Type{Kind: value.Date}, Args: []*plan.Expr{plan.TextConstant("2020-01-02")}}}, nil}, ""},
 		"window":       {fragment{&plan.Window{Funcs: []plan.Windowed{{Name: "median_of"}}}, nil}, "window median_of"},
 		"inside table": {fragment{&plan.Scan{Table: &catalog.Table{Columns: []catalog.Column{{Type: value.Type{Kind: 99}}}}}, nil}, "enumerator value.Kind 99"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			format, what := c.f.minFormat()
 			require.Equal(t, c.what, what)
-			require.Equal(t, c.what != "", format > meta.FirstFormat)
+			require.Equal(t, c.what != "", format > meta.MinFormat)
 		})
-	}
-}
-
-// Nodes of 0.2.0 get the parts that they know, and no later ones.
-func TestLaterPartIsNotOfFormat2(t *testing.T) {
-	for want, f := range map[uint64]fragment{
-		2: {&plan.Received{Types: []value.Type{{Kind: value.Record}, {Kind: value.Numeric, Size: 39}}}, nil},
-		3: {&plan.Limit{Input: &unreleased{}}, nil},
-	} {
-		format, what := f.minFormat()
-		require.Equal(t, want, min(format, 3), what)
 	}
 }
 

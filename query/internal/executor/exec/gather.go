@@ -308,7 +308,7 @@ const maxSentBytes = 8 << 20
 var errTooLarge = errors.New("exec: the rows exceed the limit")
 
 // encodeRows runs op, which computes Sent[i], and encodes its rows. It reserves their memory. It returns errTooLarge
-// if they exceed maxSentBytes, the memory limit or the cluster's format.
+// if they exceed maxSentBytes or the memory limit.
 func (o *gatherOp) encodeRows(r *run, op operator, i int) (out []byte, err error) {
 	from, err := o.layouts[i].indexes(o.Sent[i].Outputs())
 	if err != nil {
@@ -324,7 +324,7 @@ func (o *gatherOp) encodeRows(r *run, op operator, i int) (out []byte, err error
 		}
 		had := len(out)
 		out = batch.Append(out, b)
-		if len(out) > maxSentBytes || !r.input.canSend(b) || r.reserve(int64(len(out)-had)) != nil {
+		if len(out) > maxSentBytes || r.reserve(int64(len(out)-had)) != nil {
 			return nil, errors.Join(errTooLarge, r.reserve(-int64(had)))
 		}
 	}

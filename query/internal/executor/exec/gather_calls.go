@@ -85,7 +85,7 @@ func (o *gatherOp) staysHere(in *Input) bool {
 	if slices.ContainsFunc(in.failures, func(err error) bool { return err != nil }) {
 		return true
 	}
-	return in.Remote == nil || in.Format != 0 && in.Format < meta.Format && o.minFormat() > in.Format || in.Format == 1 && slices.ContainsFunc(in.Params, exceedsFirstFormat)
+	return in.Remote == nil || (in.Format != 0 && in.Format < meta.Format && o.minFormat() > in.Format)
 }
 
 // bucketCall returns a call for all rows that the fragment can read in a bucket.
@@ -109,10 +109,10 @@ func (o *gatherOp) bucketCall(bucket int) Call {
 // name. Servers that do not know the name get a second one with the fragment.
 func (o *gatherOp) runFragment(r *run, in *Input, calls []Call, buckets []int, isSmall bool) ([][][]byte, error) {
 	q, ctx := request{params: in.Params, now: in.Now, report: in.Report != nil, isSmall: isSmall}, r.ctx
-	if !isSmall && !q.report { // for release 0.3.0 a report must be the only flag
+	if !isSmall && !q.report {
 		q.halvings = in.budget.reserveAnswers(len(calls), o.divisible)
 	}
-	q.divisible = o.divisible && !isSmall && q.halvings == 0 && (in.Format == 0 || in.Format >= meta.FormatOrderedTables)
+	q.divisible = o.divisible && !isSmall && q.halvings == 0
 	if answers, err := o.askReplicas(r, in, &q, calls, buckets); answers != nil || err != nil {
 		return answers, err
 	}

@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
@@ -284,10 +283,6 @@ func (s *pagedScan) requestFragment(buckets []pagedBucket, size int) (err error)
 		b := &buckets[i]
 		for _, at := range b.spans {
 			s.points = appendOverlap(s.points, at, b.asked.start, b.asked.end)
-		}
-		// Release 0.3.0 may read a single span from cached columns, which have rows outside of it. An empty second span prevents that.
-		if format := s.input.Format; format != 0 && format < meta.FormatOrderedTables {
-			s.points = append(s.points, span{b.asked.end, b.asked.end, b.asked.bucket})
 		}
 		s.calls, s.numbers = append(s.calls, Call{Start: b.asked.start, End: b.asked.end}), append(s.numbers, b.asked.bucket)
 	}

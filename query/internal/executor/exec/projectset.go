@@ -209,15 +209,10 @@ func (s *seriesGenerator) begin(of *plan.SetFunction, args []value.Value) (err e
 		s.more = len(s.list) > 0
 		return err
 	}
-	if of.List != nil && args[0].Kind() == value.Array {
+	if of.List != nil {
 		s.elements = args[0].ReadElements()
 		s.more = s.elements.Len() > 0
 		return nil
-	}
-	if of.List != nil {
-		s.list, err = function.ElementsOf(args[0])
-		s.more = len(s.list) > 0
-		return err
 	}
 	s.current, s.to = args[0], args[1]
 	if s.integers = of.Type.Kind.Integer(); s.integers {

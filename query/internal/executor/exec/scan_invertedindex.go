@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
 	"github.com/phantomdb/phantomdb/query/internal/schema/inverted"
@@ -196,7 +195,7 @@ func fetchUnlocked(r *run, key string, visit func(string, []byte) bool) (more bo
 }
 
 // searchesFirst reports whether the session's node must search for a fragment, because no replica can: its ordered table is not in one
-// shard with the entries, or the replica may be of a release that only searches hashed tables.
+// shard with the entries.
 func (o *gatherOp) searchesFirst(in *Input) bool {
 	s := o.access.search
 	if s == nil || s.table.Group.Method != catalog.Range || len(o.tables) > 1+len(s.indexes) {
@@ -204,7 +203,7 @@ func (o *gatherOp) searchesFirst(in *Input) bool {
 	}
 	shards, ok := in.Remote.(shardLocator)
 	whole := o.bucketCall(0)
-	return !ok || in.Format != 0 && in.Format < meta.FormatOrderedTables || !shards.InOneShard(whole.Start, whole.End)
+	return !ok || !shards.InOneShard(whole.Start, whole.End)
 }
 
 // searchFirst returns the keys of the rows in some spans of an ordered table that may match, or the spans if these must be scanned.

@@ -56,7 +56,7 @@ func (e *evaluator) setFunction(r *plan.SetFunction) (list []value.Value, err er
 		return function.DocumentElements(args[0])
 	}
 	if r.List != nil {
-		return function.ElementsOf(args[0])
+		return args[0].Elements(), nil
 	}
 	if err := function.CheckSeries(args); err != nil {
 		return nil, err

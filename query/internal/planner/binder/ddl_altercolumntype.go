@@ -61,7 +61,7 @@ func (b *ddlBinder) alterType(t *catalog.Table, i int, d *pgquery.ColumnDef) err
 	b.rewrite.values[i] = func(w *tableRewrite) (*plan.Expr, error) {
 		to := next
 		if text := plan.WithScalarKind(to.Type, value.Text); plan.ScalarType(to.Type).Kind == value.Char && t.Columns[i].Type == text {
-			to.Type = text // as DDL stores a bpchar before meta.FormatWholeTypes
+			to.Type = text // as formats before 4 have stored a bpchar
 		}
 		return w.convertColumn(i, oldType, &to, d.RawDefault)
 	}

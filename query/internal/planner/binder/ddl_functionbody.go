@@ -254,7 +254,7 @@ func BodyOf(schema *catalog.Schema, f *catalog.Function) string {
 	return f.Body
 }
 
-// withoutDanglingPins removes the pins that name no function. A node of 0.5.0 does not know that a body has any, so it lets DDL replace a
+// withoutDanglingPins removes the pins that name no function. A node of 0.5.0 did not know that a body has any, so it let DDL replace a
 // callee by one with another number.
 func withoutDanglingPins(schema *catalog.Schema, body string) string {
 	if !strings.Contains(body, `"#`) {

@@ -144,7 +144,6 @@ func (c *formatChecker) valueType(t value.Type) {
 func (c *formatChecker) function(name, line, sql string) {
 	since := released.Since(line)
 	switch {
-	case since == meta.FormatWholeTypes: // it has only added the forms for bpchar and COLLATE "C", which older nodes bind by their rules
 	case name == function.AddToAddress: // older nodes swap the operands
 	case since > released.Latest() && !storedsql.Mentions(sql, name): // the binder has chosen it, and older ones choose another
 	case name == rowAddressFunction().Name:

@@ -12,7 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/value"
 )
 
-// A definition from before meta.FormatWholeTypes keeps the rules by which its stored results were computed, and so do the bodies of the
+// A definition from before format 4 keeps the rules by which its stored results were computed, and so do the bodies of the
 // functions that it calls. Such a call is another expression than the same call in a query, which then cannot search its index. So only
 // the calls whose results may differ are marked with function.UserCall.FormerTypes.
 

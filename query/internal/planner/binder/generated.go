@@ -96,7 +96,6 @@ func (b *binder) generatedValue(t *catalog.Table, column int, row []*plan.Expr) 
 		return nil, nil, err
 	}
 	b.lastID, b.needs, b.procedures = inner.lastID, append(b.needs, inner.needs...), b.procedures || inner.procedures
-	b.callsStored = b.callsStored || inner.callsStored
 	substitution := map[plan.ID]*plan.Expr{}
 	for i, v := range row {
 		substitution[s.sources[0].columns[i].id] = v

@@ -49,7 +49,6 @@ func (b *binder) inline(c *userCall, in *scope) *plan.Expr {
 		return nil
 	}
 	b.lastID, b.procedures = inner.lastID, b.procedures || inner.procedures
-	b.callsStored = b.callsStored || inner.callsStored || stored && f.Volatility != "immutable"
 	b.requireOfInlined(f, inner.needs)
 	return nullIfAnyNull(e, args, f.Strict)
 }

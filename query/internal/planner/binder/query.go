@@ -160,8 +160,6 @@ type binder struct {
 	procedures bool // see Query.Procedures
 	// comparesParams is the result of plan.ComparesParams.
 	comparesParams bool
-	// callsStored is true if a definition calls a function in a way that needs meta.FormatStoredSQL.
-	callsStored bool
 	// laterForm names a part of the statement that needs meta.FormatQueryForms in a definition. It is empty if there is none.
 	laterForm string
 	// through are the views through which the statement changes its table.

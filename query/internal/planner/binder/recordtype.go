@@ -221,7 +221,6 @@ func (b *binder) recordOperands(x, y *plan.Expr, operator string, at int) (_, _ 
 	}
 	if hasChar := func(f value.Field) bool { return f.Type.Fixed }; x.Type != y.Type && (x.Type.HasField(hasChar) || y.Type.HasField(hasChar)) {
 		x, y = withCharFields(x), withCharFields(y)
-		b.noteFeature("a comparison of records of different types with a char")
 	}
 	return x, y, atPosition(checkSimilar(x.Type, y.Type), at)
 }

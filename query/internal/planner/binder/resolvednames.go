@@ -21,8 +21,6 @@ import (
 // PostgreSQL stores a view as a tree of OIDs and column numbers, which no later change of names affects. Stored text gets
 // the same property from these rewrites.
 type resolvedNames struct {
-	// feature names a part of the query that nodes cannot bind before meta.FormatWholeTypes. It is empty if there is none.
-	feature   string
 	current   *pgquery.ColumnRef // the reference that is being resolved
 	columns   map[*pgquery.ColumnRef][]resolvedColumn
 	tables    map[*pgquery.RangeVar]*catalog.Table

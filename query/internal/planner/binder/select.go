@@ -163,7 +163,6 @@ func (b *binder) bindResultAndOrder(c *selectClauses, s *pgquery.SelectStmt) err
 		b.laterForm = "DISTINCT with a key that repeats a window function or an aggregate with clauses"
 	}
 	c.keys, c.distinctOn = append(keys, on...), len(on)
-	b.noteRepetitions(c, len(s.DistinctClause) > 0)
 	return err
 }
 
@@ -505,9 +504,6 @@ func (b *binder) outputOrExpr(s *scope, n *pgquery.Node, out []namedColumn, expr
 		}
 		if found >= 0 && !plan.EqualUpToIDs(result(found), result(i)) {
 			return nil, sqlstate.New(sqlstate.AmbiguousColumn, "%s %q is ambiguous", clause, name).At(b.positionOf(ref.Location))
-		}
-		if found >= 0 && isNewRepetition(result(found), result(i)) {
-			b.noteFeature(repeatedExpression)
 		}
 		found = i
 	}

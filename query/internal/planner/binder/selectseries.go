@@ -43,7 +43,6 @@ func (c *selectClauses) addGroupedSeries(b *binder) error {
 	if c.series.series = late; late.Runs == nil {
 		c.series.series = nil
 	}
-	b.noteFeature(seriesInClause)
 	c.rel, g.generated = b.addProjectSets(c.rel, early), plan.GeneratedColumns(early)
 	return nil
 }

@@ -49,9 +49,6 @@ func (b *binder) addSeriesCall(rows *seriesCollector, call ...plan.SetFunction) 
 	if rows.series == nil {
 		rows.series = &plan.ProjectSet{Number: b.newID()}
 	}
-	if rows.repeats {
-		b.noteFeature(seriesInClause)
-	}
 	first := slices.IndexFunc(rows.series.Runs, func(o plan.SetFunction) bool {
 		return o.Type == call[0].Type && slices.EqualFunc(o.Exprs(), call[0].Exprs(), plan.EqualUpToIDs)
 	})

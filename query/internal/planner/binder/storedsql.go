@@ -2,14 +2,12 @@ package binder
 
 import (
 	"cmp"
-	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/parse"
-	"github.com/phantomdb/phantomdb/query/value"
 )
 
 // storedSQL returns the SQL text that the catalog stores for n, which b has just bound: see resolveReferences.
@@ -80,41 +78,4 @@ func VerifyTable(schema *catalog.Schema, t *catalog.Table) (err error) {
 		_, err = BindRowCompletion(t)
 	}
 	return err
-}
-
-// NeedsStoredSQL returns what a new definition of a table has that needs meta.FormatStoredSQL, as the subject of a sentence. It is
-// empty if there is nothing.
-func NeedsStoredSQL(schema *catalog.Schema, t *catalog.Table) string {
-	isNewKey := func(typ value.Type) bool { return typ.Kind == value.JSONB || typ.Kind == value.Interval }
-	keys, computed := slices.Clone(t.Key), t.Computed()
-	for _, x := range t.Indexes {
-		if x.NullsNotDistinct {
-			return "NULLS NOT DISTINCT is"
-		}
-		if !x.Inverted() {
-			keys = append(keys, computed.IndexByID(x.ID).Columns...)
-		}
-	}
-	if slices.ContainsFunc(keys, func(i int) bool { return isNewKey(computed.Columns[i].Type) }) {
-		return "keys of the types jsonb and interval are"
-	}
-	// Errors of the definition have been reported before.
-	b := &binder{resolver: resolver{schema: schema, stored: true}}
-	s := b.rowScope(t)
-	for _, check := range t.Checks {
-		s.place = constraintPlace
-		_, _ = b.storedCondition(s, check.Condition)
-	}
-	for i := range t.Indexes {
-		_, _, _ = b.indexParts(s, &t.Indexes[i])
-	}
-	for i, c := range t.Columns {
-		if n, err := parseExpr(c.Generated); c.Generated != "" && err == nil {
-			_, _ = b.generationExpr(s, n, &t.Columns[i])
-		}
-	}
-	if b.callsStored {
-		return "calls of this function in a constraint, an index or a generated column are"
-	}
-	return ""
 }

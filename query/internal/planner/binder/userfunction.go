@@ -284,7 +284,6 @@ func (b *binder) userCallValue(s *scope, c *userCall) (*plan.Expr, error) {
 		return e, nil
 	}
 	if f := c.function; stored && s.ofTable && (f.Volatility == "immutable" || s.place == constraintPlace) && f.SetsOnlyPath() {
-		b.callsStored = true
 		return b.callExpr(c, false), nil
 	}
 	if stored && (s.place == constraintPlace || c.function.Volatility == "immutable") { // the others are refused as not immutable

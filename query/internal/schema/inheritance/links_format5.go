@@ -6,7 +6,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/catalog"
 )
 
-// Linked returns a partition with its links. Before meta.FormatInheritanceLinks none were stored, so it then returns a copy with those that
+// Linked returns a partition with its links. Format 5 stored none, so for its partitions Linked returns a copy with those that
 // format 5 assumes: to the oldest free index or foreign key with the parent's definition, and to the trigger with the parent's name.
 func Linked(parent, t *catalog.Table) *catalog.Table {
 	if t.Inheritance.Linked {

@@ -11,5 +11,5 @@
 //	a OPERATOR("#13.public".%) b
 //
 // A pin is valid SQL, so it survives each rewrite of the text. Clients must not see it: see [WithoutPins]. Calls of built-in functions
-// have no pin and no schema. A call with a schema and no pin is from before meta.FormatPinnedCalls, and resolves by its arguments.
+// have no pin and no schema. A call with a schema and no pin is from before format 4, and resolves by its arguments.
 package storedsql

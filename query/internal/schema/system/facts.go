@@ -93,7 +93,7 @@ func (f Fact) Type() value.Type {
 var factTypes = map[Fact]value.Type{
 	User: name, SessionUser: name, DatabaseName: name, CurrentSchema: name, CurrentSchemas: names, Backend: {Kind: value.Int4},
 	ServerPort: {Kind: value.Int4}, ClientPort: {Kind: value.Int4}, ServerAddress: {Kind: value.Inet}, ClientAddress: {Kind: value.Inet},
-	StatementTime: {Kind: value.TimestampTZ}, NodeStart: {Kind: value.TimestampTZ},
+	StatementTime: {Kind: value.TimestampTZ}, NodeStart: {Kind: value.TimestampTZ}, Channels: value.ArrayOf(text),
 }
 
 // FactsWithoutSession returns the values of facts for a statement that runs without a session.

@@ -206,7 +206,7 @@ func (a *Manager) isOwn(o Owner) bool {
 // hasLostLocks is IsDead for the owner of a claim. That also holds for a live node whose lease has expired: it may send heartbeats,
 // and receive nothing.
 func (a *Manager) hasLostLocks(ctx context.Context, tx *txn.Tx, view *meta.State, o Owner) (bool, error) {
-	if !isLive(view, o) || a.isOwn(o) || view.Format < meta.FormatCommitLeases {
+	if !isLive(view, o) || a.isOwn(o) {
 		return a.IsDead(ctx, tx, view, o)
 	}
 	if seen, ok := a.seenExpiries.Load(o.Node); ok && tx.At() <= seen.(hlc.Timestamp) {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/schema/catalogedit"
@@ -94,7 +93,7 @@ func (c *directChange) commit(ctx context.Context, fn ChangeFunc) error {
 		if err != nil || reopened || !d.Root().ChangesDefinitions(tx) && !(c.endsLeases && tx.Wrote("", "")) {
 			return err
 		}
-		return c.closeCatalog(ctx, tx, committed)
+		return c.closeCatalog(ctx, tx)
 	})
 	if err == nil && next != nil {
 		d.remember(next)
@@ -134,15 +133,9 @@ func (c *directChange) lockNames(ctx context.Context, noWait bool) error {
 }
 
 // closeCatalog ends the leases of the schema, and calls reopenCatalog.
-func (c *directChange) closeCatalog(ctx context.Context, tx *txn.Tx, committed *catalog.Schema) error {
+func (c *directChange) closeCatalog(ctx context.Context, tx *txn.Tx) (err error) {
 	d := c.db
-	var err error
-	if tx.Format() < meta.FormatLockModes { // OutdatedTables visits all tables
-		err = d.AwaitWritersBriefly(ctx, tx, committed.OutdatedTables(tx))
-	}
-	if err == nil {
-		c.barrier, err = d.cluster.closeCatalog(ctx, d.Root(), d.Root().Subject())
-	}
+	c.barrier, err = d.cluster.closeCatalog(ctx, d.Root(), d.Root().Subject())
 	if err != nil {
 		return err
 	}
@@ -210,22 +203,6 @@ func (d *Database) commitChange(ctx context.Context, tx *txn.Tx) error {
 		}
 		return tx.Finish(ctx)
 	})
-}
-
-// CommitTableVersions commits a client's transaction that has called catalog.ChangeTableVersion, when no lease vouches for the old
-// versions any more. Unlike commitChange it does not move the transaction's snapshot, which could abort it. So the transaction
-// cannot remove the lease barrier. Instead limit gets the latest timestamp at which it may commit, for its txn.Lease.
-func (d *Database) CommitTableVersions(ctx context.Context, tx *txn.Tx, limit func(hlc.Timestamp)) error {
-	root := d.root
-	barrier, err := d.cluster.closeCatalog(ctx, root, root.Subject())
-	if err != nil {
-		return err
-	}
-	limit(barrier.At.Add(maxBarrierAge).Prev())
-	if err = tx.Finish(ctx); !runner.IsAmbiguous(err) {
-		_ = d.cluster.removeBarrier(ctx, barrier) // otherwise it expires
-	}
-	return err
 }
 
 // DryRun runs a schema change and rolls it back, to find its errors.

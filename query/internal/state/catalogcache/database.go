@@ -68,18 +68,10 @@ func (d *Database) LastSchemaOrEmpty() *catalog.Schema {
 	return cmp.Or(d.schema.Load(), d.empty)
 }
 
-// LeasedSchema returns the schema if a lease covers all timestamps that a transaction can see, and otherwise nil. read is when the
-// schema was last read from the catalog.
-func (d *Database) LeasedSchema(tx *txn.Tx) (schema *catalog.Schema, read hlc.Timestamp) {
+// LeasedSchema returns the schema if a lease covers all timestamps that a transaction can see, and otherwise nil. Writers then use
+// HoldLeased.
+func (d *Database) LeasedSchema(tx *txn.Tx) *catalog.Schema {
 	if l := d.leases.covering(tx); l != nil {
-		return l.value, l.read
-	}
-	return nil, 0
-}
-
-// ExactSchema is LeasedSchema for a lease that has all changes of existing definitions. Writers then use HoldLeased.
-func (d *Database) ExactSchema(tx *txn.Tx) *catalog.Schema {
-	if l := d.leases.covering(tx); l != nil && l.exact {
 		return l.value
 	}
 	return nil
@@ -104,7 +96,7 @@ func (d *Database) CurrentSchema(ctx context.Context) (schema *catalog.Schema, e
 	return schema, err
 }
 
-// HoldLeased makes a transaction that uses ExactSchema fail if a definition, or the ID of one of the tables, changes before its
+// HoldLeased makes a transaction that uses LeasedSchema fail if a definition, or the ID of one of the tables, changes before its
 // commit. That costs no request while the lease lasts.
 func (d *Database) HoldLeased(tx *txn.Tx, tables []*catalog.Table) error {
 	return d.root.HoldTablesVouched(tx, tables, &d.leases)
@@ -116,7 +108,7 @@ func fenceKey(root *catalog.Root, node txn.NodeID) string {
 }
 
 // HoldFence makes a transaction fail if another one takes a table lock without an answer from this node, and so without having waited for
-// it. leased says that the transaction uses ExactSchema.
+// it. leased says that the transaction uses LeasedSchema.
 func (d *Database) HoldFence(tx *txn.Tx, leased bool) error {
 	key := d.fence.Load()
 	if key == nil {
@@ -167,7 +159,7 @@ func (d *Database) SchemaFor(ctx context.Context, tx *txn.Tx) (*catalog.Schema, 
 // auditLease asserts that a lease which covers a transaction has the definitions that the transaction has read from the catalog.
 func (d *Database) auditLease(tx *txn.Tx, stored *catalog.Schema) {
 	l := d.leases.latest.Load()
-	if !invariant.Audits() || !l.covers(tx.At(), tx.At()) || !l.exact || tx.At() < l.read || l.value.Version == stored.Version || tx.Wrote("", "") {
+	if !invariant.Audits() || !l.covers(tx.At(), tx.At()) || tx.At() < l.read || l.value.Version == stored.Version || tx.Wrote("", "") {
 		return
 	}
 	for name, leased := range l.value.Tables {

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -46,13 +45,13 @@ func (c *Cluster) GiveUpLease(at hlc.Timestamp) (until hlc.Timestamp) {
 	return giveUpLease(&c.directories, at)
 }
 
-// Directory returns the current database list. It creates the list if the cluster has none and its format allows one.
+// Directory returns the current database list. It creates the list if the cluster has none.
 func (c *Cluster) Directory(ctx context.Context) (dir *catalog.Directory, err error) {
 	err = c.runner.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) (err error) {
 		dir, err = c.directoryIn(ctx, tx)
 		return err
 	})
-	if err == nil && dir.Version == 0 && c.runner.SupportsDatabases(ctx) {
+	if err == nil && dir.Version == 0 {
 		return c.CreateDirectory(ctx)
 	}
 	return dir, err
@@ -85,9 +84,8 @@ func (c *Cluster) loadDirectory(ctx context.Context, tx *txn.Tx) (*catalog.Direc
 }
 
 // CreateDirectory returns the cluster's database list, and creates it unless the node knows one. It must exist before the first table.
-// The result is nil if the cluster's format has no database list.
 func (c *Cluster) CreateDirectory(ctx context.Context) (dir *catalog.Directory, err error) {
-	if dir = c.LastDirectory(); dir != nil || !c.runner.SupportsDatabases(ctx) {
+	if dir = c.LastDirectory(); dir != nil {
 		return dir, nil
 	}
 	err = c.runner.Run(ctx, txn.TxOptions{Level: txn.Strict, Set: true}, func(tx *txn.Tx) (err error) {
@@ -105,9 +103,6 @@ type directoryChange func(tx *txn.Tx, dir *catalog.Directory) (*catalog.Director
 
 // EndDirectoryLeases returns when all nodes use the stored list of databases, which has changed without a lease barrier.
 func (c *Cluster) EndDirectoryLeases(ctx context.Context) error {
-	if !c.runner.SupportsFormat(meta.FormatDatabases) {
-		return nil
-	}
 	return c.WithClosedCatalog(ctx, catalog.Cluster, catalog.Cluster.Subject(), func(barrier *catalog.LeaseBarrier) error {
 		return c.runner.Run(ctx, txn.TxOptions{Level: txn.Strict, Set: true}, func(tx *txn.Tx) error { return ReopenCatalog(ctx, tx, barrier) })
 	})
@@ -147,9 +142,6 @@ func (c *Cluster) ChangeDirectory(ctx context.Context, change directoryChange) e
 // name unless it is the first one or cannot be read.
 func (c *Cluster) GroupName(ctx context.Context, group uint32) string {
 	ofFirst := fmt.Sprintf("group %d", group)
-	if !c.runner.SupportsDatabases(ctx) {
-		return ofFirst
-	}
 	var root *catalog.Root
 	err := c.runner.Run(ctx, txn.TxOptions{ReadOnly: true}, func(tx *txn.Tx) (err error) {
 		root, err = catalog.Owner(ctx, tx, group)

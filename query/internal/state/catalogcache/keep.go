@@ -28,7 +28,7 @@ func (c *Cluster) KeepLeases(ctx context.Context, open func() []*Database) {
 			interval := c.renewalInterval()
 			pause := interval
 			// All nodes then ask at a multiple of the interval, and share one observation. A timer can fire just before the multiple.
-			if c.relays() {
+			if !c.runner.IsSingleNode() {
 				pause = time.Until(time.Now().Add(interval + interval/16).Truncate(interval))
 			}
 			select {

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/state/tablelock"
@@ -22,8 +21,7 @@ import (
 // commits further above its barrier than any lease lasts. (The leases of Gray and Cheriton, 1989,
 // expire by the clock.)
 //
-// New tables need no barrier. A session that does not know them yet reads the catalog before it reports an error. Before
-// meta.FormatExactLeases neither did new indexes and foreign keys, so writers had to validate the catalog at their commit. Since then a
+// New tables need no barrier. A session that does not know them yet reads the catalog before it reports an error. A
 // lease vouches for all existing definitions, and a transaction that one lease covers sends no request to the catalog's shard.
 //
 // Each database has leases of its own, and so does the database list.
@@ -33,7 +31,6 @@ type lease[T any] struct {
 	value       T
 	from, until hlc.Timestamp
 	read        hlc.Timestamp // when it was last read from the catalog
-	exact       bool          // it began in meta.FormatExactLeases
 }
 
 // leases holds the latest lease of a part of the catalog. Functions change it, since each importer would compile methods again.
@@ -83,7 +80,7 @@ func (l *lease[T]) covers(from, to hlc.Timestamp) bool {
 // Vouches implements txn.Voucher for the keys that change with a definition.
 func (s *leases[T]) Vouches(from, to hlc.Timestamp) bool {
 	l := s.coveringRange(from, to)
-	return l != nil && l.exact && from >= l.read // before, the version of a table may have changed without the schema
+	return l != nil && from >= l.read // before, the version of a table may have changed without the schema
 }
 
 // giveUpLease ends the current lease, and prevents new ones of the catalog as of timestamp at or before. It
@@ -102,7 +99,7 @@ func beginLease[T comparable](s *leases[T], c *Cluster, content T, at hlc.Timest
 	if !c.runner.HasRecentView() {
 		return
 	}
-	next := &lease[T]{content, at, at.Add(c.leaseLengthAt(at)), at, c.runner.SupportsFormat(meta.FormatExactLeases)}
+	next := &lease[T]{content, at, at.Add(c.leaseLengthAt(at)), at}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch l := s.latest.Load(); {

@@ -40,7 +40,7 @@ func read(t *testing.T, n testnodes.Node) (*txn.Tx, *catalog.Schema) {
 func leaseAfterRenewal(t *testing.T, n testnodes.Node, tx *txn.Tx, schema *catalog.Schema) *catalog.Schema {
 	t.Helper()
 	require.NoError(t, n.Database.RenewLease(t.Context(), tx, schema))
-	leased, _ := n.Database.LeasedSchema(tx)
+	leased := n.Database.LeasedSchema(tx)
 	return leased
 }
 
@@ -53,7 +53,7 @@ func TestChangeEndsLeaseOfOtherNode(t *testing.T) {
 			_, err := schema.Drop(tx, schema.Table("t"))
 			return err
 		}))
-		leased, _ := nodes[1].Database.LeasedSchema(tx)
+		leased := nodes[1].Database.LeasedSchema(tx)
 		require.Nil(t, leased)
 
 		tx, current := read(t, nodes[1])
@@ -96,7 +96,7 @@ func TestChangeOutwaitsLongLease(t *testing.T) {
 			tx, err := holder.Client.Begin(t.Context(), txn.TxOptions{Level: txn.Snapshot, Set: true, ReadOnly: true})
 			require.NoError(t, err)
 			defer tx.Rollback(t.Context())
-			return holder.Database.ExactSchema(tx) != nil
+			return holder.Database.LeasedSchema(tx) != nil
 		}
 		tx, _ := read(t, holder)
 		tx.Rollback(t.Context())
@@ -146,7 +146,7 @@ func TestNoLeaseAfterReadTimestampPassesChange(t *testing.T) {
 		require.NoError(t, reader.ReadUnvalidated(func() error { return nodes[1].Database.RenewLease(ctx, reader, old) }))
 		require.Greater(t, reader.At(), at)
 		later, _ := read(t, nodes[1])
-		require.Nil(t, nodes[1].Database.ExactSchema(later))
+		require.Nil(t, nodes[1].Database.LeasedSchema(later))
 		require.NoError(t, <-done)
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/schema/catalogedit"
 	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
@@ -19,8 +18,6 @@ import (
 // An Overlay has what only one session sees of the schema: its temporary objects, and the DDL of its open transaction. Both are edits on
 // top of whichever committed schema a statement reads, so a transaction with DDL stays at READ COMMITTED, and other DDL commits beside it.
 // Locks on names and tables keep that from touching what the edits depend on. Only the commit locks the schema, and stores them.
-//
-// Before meta.FormatLockModes a transaction locks the schema from its first DDL on instead, and temporary objects are stored like others.
 //
 // The zero value is empty. An Overlay must not be copied after its first use.
 type Overlay struct {
@@ -35,10 +32,9 @@ type Overlay struct {
 
 // openEdits is the state of a transaction with DDL. It is zero otherwise.
 type openEdits struct {
-	committed   *catalog.Schema // the latest one that the transaction has read
-	edited      *catalog.Schema // the one that the edits without locks are based on
-	locksSchema bool
-	locked      lockedEdits
+	committed *catalog.Schema // the latest one that the transaction has read
+	edited    *catalog.Schema // the one that the edits without locks are based on
+	locked    lockedEdits
 }
 
 // lockedEdits says how many of the edits and table locks of a log the transaction has the locks for.
@@ -95,16 +91,9 @@ const minBatch, maxBatch = 4, 64
 
 // Edit begins a DDL statement of tx. It returns the schema whose changes go to the overlay. Lock must follow them.
 func (o *Overlay) Edit(ctx context.Context, d *Database, tx *txn.Tx) (*catalog.Schema, error) {
-	root, locksSchema := d.Root(), o.open.locksSchema
 	if !o.IsEditing() {
 		if _, err := d.cluster.CreateDirectory(ctx); err != nil {
 			return nil, err
-		}
-		if locksSchema = tx.Format() < meta.FormatLockModes; locksSchema {
-			if err := lockwait.LockSchema(ctx, root, tx); err != nil {
-				return nil, err
-			}
-			tx.MakeStrict()
 		}
 		tx.WriteBlindly(catalog.Home, catalog.Prefix) // such as the remnant of a dropped table; Lock guards the definitions
 	}
@@ -113,7 +102,7 @@ func (o *Overlay) Edit(ctx context.Context, d *Database, tx *txn.Tx) (*catalog.S
 		return nil, err
 	}
 	if !o.IsEditing() {
-		o.open = openEdits{committed: committed, locksSchema: locksSchema, locked: lockedEdits{edits: len(o.log.Edits)}}
+		o.open = openEdits{committed: committed, locked: lockedEdits{edits: len(o.log.Edits)}}
 	}
 	o.log.Refill = func() (catalogedit.IDs, error) { return o.reserveIDs(ctx, d, tx) }
 	schema, err := o.Over(committed)
@@ -128,9 +117,7 @@ func (o *Overlay) reserveIDs(ctx context.Context, d *Database, tx *txn.Tx) (cata
 	if len(o.log.Edits) == 0 {
 		o.batch = 0
 	}
-	if o.batch = min(max(2*o.batch, minBatch), maxBatch); o.open.locksSchema {
-		return d.Root().ReserveIDs(ctx, tx, o.batch)
-	}
+	o.batch = min(max(2*o.batch, minBatch), maxBatch)
 	if err := tx.Hold(d.Root().Key(catalogedit.RestoreKey)); err != nil {
 		return catalogedit.IDs{}, err
 	}
@@ -164,7 +151,7 @@ func (d *Database) ReserveIDs(ctx context.Context, n int) (ids catalogedit.IDs, 
 // returns txn.ErrStatementStale if the schema has changed meanwhile.
 func (o *Overlay) LockTables(ctx context.Context, d *Database, h *tablelock.Holder, list []tablelock.Request) error {
 	list = slices.DeleteFunc(h.Lacks(list), func(r tablelock.Request) bool { return slices.Contains(o.log.New, r.Key) })
-	if len(list) == 0 || o.open.locksSchema { // the holder of such a lock may wait for the schema
+	if len(list) == 0 {
 		return nil
 	}
 	before, err := d.SchemaFor(ctx, h.Tx)
@@ -195,7 +182,7 @@ func TakeSnapshot(ctx context.Context, tx *txn.Tx) error {
 // Lock takes the locks that the edits so far need. It returns txn.ErrStatementStale if the statement may have missed what an earlier holder
 // has done. It must then run again, with these locks.
 func (o *Overlay) Lock(ctx context.Context, d *Database, h *tablelock.Holder) error {
-	if !o.IsEditing() || o.open.locksSchema {
+	if !o.IsEditing() {
 		return nil
 	}
 	tables, edits := h.Lacks(o.log.TableLocks[o.open.locked.tables:]), o.log.Edits[o.open.locked.edits:]
@@ -291,10 +278,8 @@ func (o *Overlay) Commit(ctx context.Context, d *Database, tx *txn.Tx, token int
 	if err != nil {
 		return err
 	}
-	root, public, private := d.Root(), catalogedit.Latest(o.log.Edits), []catalogedit.Edit(nil)
-	if !o.open.locksSchema {
-		private, public = schema.SplitPrivate(o.open.committed, public)
-	}
+	root := d.Root()
+	private, public := schema.SplitPrivate(o.open.committed, catalogedit.Latest(o.log.Edits))
 	private = catalogedit.Written(private)
 	if err := root.StorePrivateEdits(tx, token, catalogedit.Difference(o.kept.Edits, private)); err != nil {
 		return err

@@ -147,11 +147,6 @@ func (r *relay) isOutdated(o *observation, leaseLength time.Duration) bool {
 	return o.at <= r.announced || o.made.Sub(r.started) < leaseLength
 }
 
-// relays reports whether there are other nodes, and all know the topic.
-func (c *Cluster) relays() bool {
-	return !c.runner.IsSingleNode() && c.runner.SupportsFormat(meta.FormatLeaseRelay)
-}
-
 // upstream returns the node to ask for an observation, and whether that is as the catalog's leaseholder. It returns 0 if this node must
 // read the catalog.
 func (c *Cluster) upstream() (node txn.NodeID, asLeaseholder bool) {
@@ -305,7 +300,7 @@ func (c *Cluster) observeCluster(ctx context.Context, tx *txn.Tx, o *observation
 // reports which leases it has renewed. For the others the caller must read the catalog.
 func (c *Cluster) renewByRelay(ctx context.Context, d *Database) (schema, directory bool) {
 	root, began := d.Root(), time.Now()
-	if !c.relays() {
+	if c.runner.IsSingleNode() {
 		return false, false
 	}
 	o, _ := c.observe(ctx, root.ID()) // the caller meets the error again

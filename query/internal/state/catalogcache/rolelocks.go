@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/schema/catalogedit"
 	"github.com/phantomdb/phantomdb/query/internal/state/lockwait"
@@ -54,9 +53,6 @@ func RolesIn(edits []catalogedit.Edit) (roles []uint32, err error) {
 
 // roleLocks returns the keys of the role locks that some edits need, and that a transaction lacks.
 func roleLocks(tx *txn.Tx, edits []catalogedit.Edit) (keys []string, err error) {
-	if tx.Format() < meta.FormatLockModes {
-		return nil, nil
-	}
 	roles, err := RolesIn(edits)
 	for _, oid := range roles {
 		if key := roleLock(oid); tx.LockMode(key) == 0 {
@@ -80,9 +76,6 @@ func lockRoles(ctx context.Context, h *tablelock.Holder, keys []string, noWait b
 
 // ExcludeUsersOfRole waits for the transactions whose DDL names a role, and moves the snapshot of tx past them. Later ones wait for tx.
 func ExcludeUsersOfRole(ctx context.Context, tx *txn.Tx, role *catalog.Role) error {
-	if tx.Format() < meta.FormatLockModes {
-		return nil
-	}
 	err := lockwait.Watch(ctx, func(ctx context.Context) error {
 		_, err := tx.Lock(ctx, []string{roleLock(role.OID)}, txn.LockOptions{Mode: lock.KeyExclusive})
 		return err

@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -101,9 +100,6 @@ func (c *Cluster) confirmRoles(version uint64, at time.Time) {
 // after which no node uses the old roles. It continues after ctx has ended: a statement must not fail after its commit.
 func (c *Cluster) AnnounceRoles(ctx context.Context) {
 	c.InvalidateRoles()
-	if !c.runner.SupportsFormat(meta.FormatDatabases) { // this format has no roles
-		return
-	}
 	began := time.Now()
 	short, cancel := context.WithTimeout(context.WithoutCancel(ctx), maxRolesAge)
 	defer cancel()

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
@@ -19,16 +18,14 @@ import (
 )
 
 // CONCURRENTLY must not make new writers queue, so it takes no lock that conflicts with theirs. Instead it polls the nodes for their open
-// transactions, as all DDL does before meta.FormatLockModes. The wait only avoids errors: the version keys abort a writer that it has missed.
+// transactions. The wait only avoids errors: the version keys abort a writer that it has missed.
 
 const (
 	// writersSubject begins the subject of a poll. The IDs of the database and of the tables follow.
 	writersSubject = "writers "
-	// usersSubject is writersSubject for a poll that counts readers as open writers. It needs meta.FormatLockModes.
+	// usersSubject is writersSubject for a poll that counts readers as open writers.
 	usersSubject = "users "
-	// maxPolledTables keeps the subject within the limit of an announcement.
-	maxPolledTables = 100
-	// writersPatience is how long DDL waits for a transaction that it may abort, and for a node's answer.
+	// writersPatience is how long a poll waits for a node's answer.
 	writersPatience = time.Second
 	// The pause between polls doubles up to maxPollPause.
 	firstPollPause, maxPollPause = time.Millisecond, 100 * time.Millisecond
@@ -96,9 +93,6 @@ func (d *Database) AwaitWriters(ctx context.Context, t *catalog.Table) error {
 
 // AwaitUsers waits until the transactions have ended that are open now and write to a table, or hold it for a query.
 func (d *Database) AwaitUsers(ctx context.Context, t *catalog.Table) error {
-	if !d.runner.SupportsFormat(meta.FormatLockModes) {
-		return d.awaitUsers(ctx, t, writersSubject, false)
-	}
 	return d.awaitUsers(ctx, t, usersSubject, false)
 }
 
@@ -109,37 +103,21 @@ func (d *Database) awaitUsers(ctx context.Context, t *catalog.Table, subject str
 	}
 	awaited := lockwait.Users{Key: t.LockKey(), Since: at, Readers: subject == usersSubject, Snapshots: oldSnapshots}
 	return lockwait.WatchUsers(ctx, awaited, func(ctx context.Context) error {
-		return d.pollWriters(ctx, subject, at, []uint32{t.ID}, func(answer hlc.Timestamp, _ bool) bool {
+		return d.pollWriters(ctx, subject, at, t.ID, func(answer hlc.Timestamp) bool {
 			return answer == openWriter || (answer == oldSnapshot && oldSnapshots)
 		})
 	})
 }
 
-// AwaitWritersBriefly waits at most writersPatience for the writers that a change of some tables aborts, in the formats without table
-// locks. tx makes the change, and must not have written rows.
-func (d *Database) AwaitWritersBriefly(ctx context.Context, tx *txn.Tx, tables []uint32) error {
-	if len(tables) == 0 || tx.Format() >= meta.FormatLockModes || tx.Format() < meta.FormatExactLeases { // older nodes answer no poll
-		return nil
-	}
-	at, err := d.runner.Now(ctx)
-	if err != nil {
-		return err
-	}
-	return d.pollWriters(ctx, writersSubject, at, tables, func(answer hlc.Timestamp, patient bool) bool { return answer == openWriter && patient })
-}
-
 // pollWriters polls all nodes for the transactions that have begun up to a timestamp, while waits is true for the answer.
-func (d *Database) pollWriters(ctx context.Context, subject string, at hlc.Timestamp, tables []uint32, waits func(answer hlc.Timestamp, patient bool) bool) error {
+func (d *Database) pollWriters(ctx context.Context, subject string, at hlc.Timestamp, table uint32, waits func(answer hlc.Timestamp) bool) error {
 	defer account.Begin(ctx).End(account.Locks)
-	began := time.Now()
-	subject += fmt.Sprintf("%x", d.Root().ID())
-	for _, id := range tables[:min(len(tables), maxPolledTables)] {
-		subject += fmt.Sprintf(" %x", id)
-	}
+	subject += fmt.Sprintf("%x %x", d.Root().ID(), table)
 	for pause := firstPollPause; ; pause = min(2*pause, maxPollPause) {
 		short, cancel := context.WithTimeout(ctx, writersPatience)
 		answer, _ := d.runner.Client.AnnounceSubject(short, subject, at) // the writers of a node that does not answer are aborted
-		if cancel(); !waits(answer, time.Since(began) < writersPatience) {
+		cancel()
+		if !waits(answer) {
 			return ctx.Err()
 		}
 		select {

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/schema/system"
 	"github.com/phantomdb/phantomdb/query/internal/state/advisory"
@@ -161,8 +160,8 @@ func (sessions *Sessions) Signal(ctx context.Context, v Viewer, name string, pid
 				"must be a member of the role whose %s is being %s or member of pg_signal_backend", object, past)
 		}
 	}
-	if sent := sessions.signal(q); sent || !sessions.runner.SupportsFormat(meta.FormatLockModes) {
-		return value.NewBool(sent), nil
+	if sessions.signal(q) {
+		return value.NewBool(true), nil
 	}
 	sent, _, err := signalTopic.Ask(ctx, sessions.runner, []txn.NodeID{a.Node}, surveyPatience, q)
 	return value.NewBool(slices.Contains(sent, true)), err

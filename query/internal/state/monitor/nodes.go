@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/internal/schema/system"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
@@ -89,13 +88,9 @@ func (n *Nodes) reading(ctx context.Context) nodeReading {
 	return r
 }
 
-// Rows returns the rows of phantom_stat_nodes for all live nodes; before meta.FormatAccounts only for this one. After an error some nodes
-// are missing.
+// Rows returns the rows of phantom_stat_nodes for all live nodes. After an error some nodes are missing.
 func (n *Nodes) Rows(ctx context.Context) (_ [][]value.Value, err error) {
-	var readings []nodeReading
-	if n.runner.SupportsFormat(meta.FormatAccounts) {
-		readings, err = askAll(ctx, n.runner, resourcesTopic, resourcesPatience)
-	}
+	readings, err := askAll(ctx, n.runner, resourcesTopic, resourcesPatience)
 	if len(readings) == 0 {
 		readings = []nodeReading{n.reading(ctx)}
 	}
@@ -122,8 +117,6 @@ func (n *Nodes) CPUProfile(ctx context.Context, v Viewer, node int64, seconds fl
 		return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, "a profile lasts more than 0 and at most %g seconds", maxProfileLength.Seconds())
 	case !slices.Contains(r.LiveNodes(view), id):
 		return value.Value{}, sqlstate.New(sqlstate.InvalidParameterValue, "node %d is not a live node of the cluster", node)
-	case id != r.Node.ID() && !r.SupportsFormat(meta.FormatAccounts):
-		return value.Value{}, sqlstate.New(sqlstate.FeatureNotSupported, "the profile of another node needs cluster format %d", meta.FormatAccounts)
 	}
 	length := time.Duration(seconds * float64(time.Second))
 	replies, _, err := profileTopic.Ask(ctx, r, []txn.NodeID{id}, length+resourcesPatience, length)

@@ -6,7 +6,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/schema/system"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
@@ -30,21 +29,16 @@ func (c *Statements) Serve(r *runner.Runner) {
 	})
 }
 
-// Reset discards the statistics of all live nodes; before meta.FormatCosts only those of this one.
+// Reset discards the statistics of all live nodes.
 func (c *Statements) Reset(ctx context.Context, r *runner.Runner) (err error) {
-	if c.clear(); r.SupportsFormat(meta.FormatCosts) {
-		_, err = askAll(ctx, r, resetTopic, statementsPatience)
-	}
+	c.clear()
+	_, err = askAll(ctx, r, resetTopic, statementsPatience)
 	return err
 }
 
-// Rows returns the rows of pg_stat_statements, summed over all live nodes; before meta.FormatCosts only those of this one. After an error
-// they lack the calls at some nodes.
+// Rows returns the rows of pg_stat_statements, summed over all live nodes. After an error they lack the calls at some nodes.
 func (c *Statements) Rows(ctx context.Context, r *runner.Runner, v Viewer) (_ [][]value.Value, err error) {
-	var reports [][]statementReport
-	if r.SupportsFormat(meta.FormatCosts) {
-		reports, err = askAll(ctx, r, statementsTopic, statementsPatience)
-	}
+	reports, err := askAll(ctx, r, statementsTopic, statementsPatience)
 	if len(reports) == 0 {
 		reports = [][]statementReport{c.report()}
 	}

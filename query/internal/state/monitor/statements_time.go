@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/schema/system"
@@ -108,13 +107,9 @@ func (c *Statements) nodeTimes(r *runner.Runner) nodeTimes {
 	return nodeTimes{uint64(r.Node.ID()), c.Times(), c.unlisted.time().Parts}
 }
 
-// TimeRows returns the rows of phantom_stat_time for all live nodes; before meta.FormatAccounts only for this one. After an error some
-// nodes are missing.
+// TimeRows returns the rows of phantom_stat_time for all live nodes. After an error some nodes are missing.
 func (c *Statements) TimeRows(ctx context.Context, r *runner.Runner, v Viewer) (_ [][]value.Value, err error) {
-	var nodes []nodeTimes
-	if r.SupportsFormat(meta.FormatAccounts) {
-		nodes, err = askAll(ctx, r, timesTopic, statementsPatience)
-	}
+	nodes, err := askAll(ctx, r, timesTopic, statementsPatience)
 	if len(nodes) == 0 {
 		nodes = []nodeTimes{c.nodeTimes(r)}
 	}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/internal/state/advisory"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/txn"
@@ -107,12 +106,9 @@ func askAll[Answer any](ctx context.Context, r *runner.Runner, topic runner.Topi
 	return answers, err
 }
 
-// Survey asks all live nodes for their sessions; before meta.FormatLockModes only this one. After an error it has the others.
+// Survey asks all live nodes for their sessions. After an error it has the others.
 func (sessions *Sessions) Survey(ctx context.Context) (_ *Survey, err error) {
-	var reports []nodeReport
-	if r := sessions.runner; r.SupportsFormat(meta.FormatLockModes) {
-		reports, err = askAll(ctx, r, reportTopic, surveyPatience)
-	}
+	reports, err := askAll(ctx, sessions.runner, reportTopic, surveyPatience)
 	if len(reports) == 0 {
 		reports = []nodeReport{sessions.report(ctx)}
 	}

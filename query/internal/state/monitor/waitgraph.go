@@ -104,7 +104,7 @@ func (survey *Survey) isVictim(own watch) bool {
 			return false
 		}
 	}
-	for _, l := range survey.advisory { // before meta.FormatLockModes other nodes report no watches
+	for _, l := range survey.advisory {
 		for _, c := range l.Waiters {
 			if goesFirst(c.Node, c.Session) {
 				return false

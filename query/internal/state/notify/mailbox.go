@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -56,8 +54,6 @@ func (m *Mailbox) Notify(channel, payload string) error {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "channel name too long")
 	case len(payload) >= maxPayloadBytes:
 		return sqlstate.New(sqlstate.InvalidParameterValue, "payload string too long")
-	case !m.queue.runner.SupportsFormat(meta.FormatDatabases):
-		return runner.ErrBeforeUpgrade("NOTIFY is", "")
 	}
 	n := channelPayload{channel, payload}
 	if m.ownOutbox().seen[n] {
@@ -227,13 +223,9 @@ func (m *Mailbox) Channels() []string {
 }
 
 // Listen makes the session listen on a channel from the commit on.
-func (m *Mailbox) Listen(channel string) error {
-	if !m.queue.runner.SupportsFormat(meta.FormatDatabases) {
-		return runner.ErrBeforeUpgrade("LISTEN is", "")
-	}
+func (m *Mailbox) Listen(channel string) {
 	o := m.ownOutbox()
 	o.changes = append(o.changes, listenChange{channel, true})
-	return nil
 }
 
 // Unlisten undoes Listen at the commit. An empty name means all channels.

@@ -55,7 +55,7 @@ func startMailboxes(t *testing.T, count int) (open func(node int, database strin
 
 func (s *session) listen(t *testing.T, channel string) {
 	t.Helper()
-	require.NoError(t, s.Listen(channel))
+	s.Listen(channel)
 	s.commit(t)
 }
 
@@ -117,14 +117,14 @@ func TestNewListenerGetsNoEarlierNotification(t *testing.T) {
 func TestRollbackToMarkForgetsDuplicatesAndChannels(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		s := startMailboxes(t, 1)(0, "")
-		require.NoError(t, s.Listen("c"))
+		s.Listen("c")
 		require.NoError(t, s.Notify("c", "kept"))
 		mark, bytes := s.Mark(), s.PendingBytes()
 		for _, payload := range []string{"kept", "undone", "repeated"} {
 			require.NoError(t, s.Notify("c", payload))
 		}
 		s.Unlisten("")
-		require.NoError(t, s.Listen("d"))
+		s.Listen("d")
 		s.RollbackTo(mark)
 		require.Equal(t, bytes, s.PendingBytes())
 		require.NoError(t, s.Notify("c", "repeated"))

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/txn"
@@ -226,7 +225,7 @@ func (n *Queue) nextKey() string {
 // that did not reach all is announced again with the next one, so that no node delivers a later notification of the session
 // before it.
 func (n *Queue) announce(key string) {
-	if n.runner.IsSingleNode() || !n.runner.SupportsFormat(meta.FormatDatabases) {
+	if n.runner.IsSingleNode() {
 		n.SignalNew(key)
 		return
 	}
@@ -273,9 +272,6 @@ func (n *Queue) announcePending() bool {
 
 // Sweep removes old notifications.
 func (n *Queue) Sweep(ctx context.Context) error {
-	if !n.runner.SupportsFormat(meta.FormatDatabases) { // this format has no notifications
-		return nil
-	}
 	if time.Since(n.foundNone) < sweepPause {
 		return nil
 	}

@@ -13,8 +13,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// A Topic is a kind of request between the engines of a cluster, with its answer. Both are sent as JSON. Nodes know topics from
-// meta.FormatLockModes on.
+// A Topic is a kind of request between the engines of a cluster, with its answer. Both are sent as JSON.
 type Topic[Request, Answer any] string
 
 // Handle makes fn answer the requests for the topic on r's node.

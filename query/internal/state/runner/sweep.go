@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -76,19 +75,16 @@ func recordOutcome(ctx context.Context, tx *txn.Tx, remnant *catalog.Remnant, ou
 		return err
 	case outcome == removed:
 		err = remnant.Forget(tx)
-	case tx.Format() >= meta.FormatRemnantQueue:
+	default:
 		err = remnant.Enqueue(tx)
 	}
 	return errors.Join(err, remnant.RetireStatistics(ctx, tx))
 }
 
 // deleteRange removes the rows of a dropped table with a range deletion for each bucket, once no
-// transaction reads a time before the drop. It reports whether all are gone. In a cluster format without range
-// deletions it uses deleteRows. It also asks the buckets that must wait: a request frees their mirrors.
+// transaction reads a time before the drop. It reports whether all are gone.
+// It also asks the buckets that must wait: a request frees their mirrors.
 func (r *Runner) deleteRange(ctx context.Context, remnant *catalog.Remnant) (bool, error) {
-	if r.Node.Format() < meta.FormatFill {
-		return r.deleteRows(ctx, remnant, math.MaxInt)
-	}
 	all := true
 	for bucket := range remnant.Buckets {
 		start, end := remnant.Span(bucket)

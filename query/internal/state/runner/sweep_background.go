@@ -8,10 +8,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/txn"
-	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
 const (
@@ -35,8 +33,6 @@ type backgroundSweep struct {
 // A remnantPass goes through a list of remnants, over as many sweeps as it takes, and then begins again.
 type remnantPass struct {
 	after *catalog.Remnant // the last one visited, nil at the beginning
-	began hlc.Timestamp
-	seen  hlc.Timestamp // an earlier pass has visited all that were dropped by then
 }
 
 // SweepByRanges removes dropped tables and indexes by range deletions, which cost far less than SweepByRows. It visits a remnant when that
@@ -47,23 +43,16 @@ func (r *Runner) SweepByRanges(ctx context.Context) {
 		return
 	}
 	defer s.mu.Unlock()
-	hasQueue := r.SupportsFormat(meta.FormatRemnantQueue)
 	r.continuePass(ctx, &s.recent, catalog.NewRemnants, func(ctx context.Context, remnant *catalog.Remnant) sweepOutcome {
-		switch {
-		case !remnant.Until.IsZero():
-			_ = r.expireLoad(ctx, remnant) // the next pass tries again
-		case hasQueue || remnant.Dropped > s.recent.seen:
+		if remnant.Until.IsZero() {
 			return r.removeNew(ctx, remnant)
-		case r.Client.ClusterTime().Sub(remnant.Dropped.Time()) > r.Client.History():
-			return r.removeDue(ctx, remnant)
 		}
+		_ = r.expireLoad(ctx, remnant) // the next pass tries again
 		return skipped
 	})
-	if hasQueue {
-		r.continuePass(ctx, &s.due, func(ctx context.Context, tx *txn.Tx, after *catalog.Remnant, limit int) ([]catalog.Remnant, error) {
-			return catalog.DueRemnants(ctx, tx, tx.At().Add(-r.Client.History()), after, limit)
-		}, r.removeDue)
-	}
+	r.continuePass(ctx, &s.due, func(ctx context.Context, tx *txn.Tx, after *catalog.Remnant, limit int) ([]catalog.Remnant, error) {
+		return catalog.DueRemnants(ctx, tx, tx.At().Add(-r.Client.History()), after, limit)
+	}, r.removeDue)
 }
 
 // removeNew removes the rows of a small temporary table, and tells the shards of another remnant that it was dropped.
@@ -97,9 +86,6 @@ func (r *Runner) continuePass(
 	for began := time.Now(); time.Since(began) < passTime; {
 		var page []catalog.Remnant
 		err := r.Run(ctx, serializable, func(tx *txn.Tx) (err error) {
-			if p.after == nil {
-				p.began = tx.At()
-			}
 			page, err = list(ctx, tx, p.after, pageRemnants)
 			return err
 		})
@@ -111,7 +97,7 @@ func (r *Runner) continuePass(
 			return
 		}
 		if len(page) < pageRemnants {
-			*p = remnantPass{seen: p.began}
+			*p = remnantPass{}
 			return
 		}
 		p.after = &page[len(page)-1]

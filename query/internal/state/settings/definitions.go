@@ -113,7 +113,7 @@ var inOrder = func() []definition {
 		{"transaction_deferrable", "", "Whether the transaction is DEFERRABLE, which has no effect. It is set by SET TRANSACTION.", behaviour, rule{kind: "bool"}},
 		{"transaction_isolation", "", "The isolation level of the transaction. It is set by SET TRANSACTION.", behaviour, rule{kind: "enum", values: isolation.values}},
 		{"transaction_read_only", "", "Whether the transaction is read-only. It is set by SET TRANSACTION.", behaviour, rule{kind: "bool"}},
-		{UnknownDatabases, "", "Connections to a database that does not exist are refused. In format 1 all names share one database.", preset, rule{kind: "enum", values: []string{"refused", "shared"}}},
+		{UnknownDatabases, "", "Connections to a database that does not exist are refused.", preset, rule{kind: "enum", values: []string{"refused", "shared"}}},
 		{"xmlbinary", "base64", "How binary values are encoded in XML.", behaviour, oneOf("base64", "hex").only("base64")},
 		{"xmloption", "content", "How XML values are parsed.", behaviour, oneOf("content", "document").only("content")},
 		{"verify", "off", "Whether results are compared with those of the reference evaluator.", "Developer Options", boolRule},

@@ -10,6 +10,5 @@
 //  4. It asks the nodes again, in case the shard has lost a transferred lock. It aborts the writers of a node that has not answered, by a
 //     key that they hold.
 //
-// A gate only decides who must ask the shard. One that outlives its holder costs requests, and blocks no statement. Weak locks are
-// recorded in every cluster format; strong ones need meta.FormatLockModes, and before that [Holder.Lock] does nothing.
+// A gate only decides who must ask the shard. One that outlives its holder costs requests, and blocks no statement.
 package tablelock

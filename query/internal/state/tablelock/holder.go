@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/schema/catalogedit"
@@ -56,9 +55,6 @@ type Holder struct {
 
 // Lacks returns the requests whose locks the transaction does not have yet.
 func (h *Holder) Lacks(list []Request) (missing []Request) {
-	if h.Tx.Format() < meta.FormatLockModes {
-		return nil
-	}
 	for _, r := range list {
 		if held := h.Tx.ObjectMode(r.Key); r.Key == "" || held.Join(r.Mode) == held {
 			continue
@@ -219,7 +215,7 @@ func (h *Holder) LockNames(ctx context.Context, exclusive, shared []string, noWa
 		mode lock.Mode
 	}{{exclusive, lock.Exclusive}, {shared, lock.Shared}} {
 		keys := slices.DeleteFunc(slices.Clone(part.keys), func(key string) bool { return h.Tx.LockMode(key).Join(part.mode) == h.Tx.LockMode(key) })
-		if len(keys) == 0 || h.Tx.Format() < meta.FormatLockModes {
+		if len(keys) == 0 {
 			continue
 		}
 		var busy map[string]bool

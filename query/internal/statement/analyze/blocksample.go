@@ -12,7 +12,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
@@ -52,9 +51,6 @@ func (s storedSize) isLarge() bool { return s.samples() >= minSavings && s.strid
 
 // sampleBlocks returns statistics from a sample of a table's blocks, or nil if all rows should be read.
 func sampleBlocks(ctx context.Context, r *runner.Runner, t *catalog.Table) (*catalog.Statistics, error) {
-	if !r.SupportsFormat(meta.FormatBlockSamples) {
-		return nil, nil
-	}
 	size, err := measureTable(ctx, r, t, nil)
 	if err != nil || !shortcut.BlockSample.Take(size.isLarge() || shortcut.BlockSample.IsEager()) {
 		return nil, err
@@ -132,7 +128,7 @@ func collectBlocks(ctx context.Context, rows *txn.Rows, stride int, c *catalog.S
 	return nil
 }
 
-// MeasureProgramName is the name of MeasureProgram. Nodes know it since meta.FormatBlockSamples.
+// MeasureProgramName is the name of MeasureProgram.
 const MeasureProgramName = "query.measure"
 
 // afterFlush is the argument that makes MeasureProgram flush the memtable first.

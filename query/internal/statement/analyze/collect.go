@@ -26,8 +26,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// ProgramName is the txn.Program that collects statistics on the node that has the rows. Nodes know it since
-// meta.FormatDataPrograms.
+// ProgramName is the txn.Program that collects statistics on the node that has the rows.
 const ProgramName = "query.analyze"
 
 // partBytes bounds what one transaction of ANALYZE reads, about a tenth of a second's work. A longer
@@ -42,9 +41,9 @@ type partRequest struct {
 	Table *catalog.Table
 	// Threshold is the threshold of the sample so far.
 	Threshold uint64
-	// Stride, if above 1, asks for only one in so many rows, chosen by a hash of their keys. Nodes before meta.FormatOrderedTables ignore it.
+	// Stride, if above 1, asks for only one in so many rows, chosen by a hash of their keys.
 	Stride uint64
-	// BlockStride, unless 0, asks for the rows of one in so many blocks. It needs meta.FormatBlockSamples.
+	// BlockStride, unless 0, asks for the rows of one in so many blocks.
 	BlockStride int
 }
 
@@ -174,7 +173,7 @@ func collectStatistics(ctx context.Context, r *runner.Runner, t *catalog.Table, 
 	buckets := t.Group.Buckets
 	if len(t.Shard) == len(t.Key) { // a bucket is a random sample, and the others need not be read
 		buckets = (buckets + every - 1) / every
-	} else if r.SupportsFormat(meta.FormatOrderedTables) {
+	} else {
 		c.stride = uint64(min(every, maxStride))
 	}
 	if err := c.readBuckets(ctx, buckets); err != nil {
@@ -196,10 +195,6 @@ func collectStatistics(ctx context.Context, r *runner.Runner, t *catalog.Table, 
 // readBuckets adds the parts of the table's first buckets to the total.
 func (c *tableAnalysis) readBuckets(ctx context.Context, buckets int) error {
 	r, t := c.runner, c.table
-	part := c.analyzeLocally
-	if r.Format() >= meta.FormatDataPrograms {
-		part = c.analyzeOnLeaseholder
-	}
 	group, ctx := errgroup.WithContext(ctx)
 	s, _ := r.Node.View()
 	group.SetLimit(runtime.GOMAXPROCS(0) * max(1, len(s.Nodes())))
@@ -208,7 +203,7 @@ func (c *tableAnalysis) readBuckets(ctx context.Context, buckets int) error {
 		for _, span := range shardsOf(r, meta.Span{Start: start, End: end}) {
 			group.Go(func() error {
 				for {
-					next, err := part(ctx, span)
+					next, err := c.analyzeOnLeaseholder(ctx, span)
 					if err != nil || next == "" {
 						return err
 					}

@@ -11,7 +11,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// FingerprintProgramName is the name of FingerprintProgram. Nodes know it since meta.FormatFingerprint.
+// FingerprintProgramName is the name of FingerprintProgram.
 const FingerprintProgramName = "query.fingerprint"
 
 // maxFingerprintReads bounds the rows that FingerprintProgram reads, like partBytes. A load leaves far fewer outside of ingested blocks.

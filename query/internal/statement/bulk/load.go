@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/account"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
@@ -48,13 +47,13 @@ type Load struct {
 
 // IsLoadable reports whether the definition of a table permits a load. Foreign keys, exclusion constraints, triggers,
 // a move or an index backfill rule it out.
-func IsLoadable(r *runner.Runner, t *catalog.Table) bool {
-	return r.Format() >= meta.FormatFill && t.Moving == nil && len(t.ForeignKeys)+len(t.Triggers) == 0 && !t.HasExclusions() && !hasIndexBackfill(t) && shortcut.BulkLoad.On()
+func IsLoadable(t *catalog.Table) bool {
+	return t.Moving == nil && len(t.ForeignKeys)+len(t.Triggers) == 0 && !t.HasExclusions() && !hasIndexBackfill(t) && shortcut.BulkLoad.On()
 }
 
 // CanLoad reports whether a statement that writes many rows into a table can be a load: the table must be loadable and empty.
 func CanLoad(ctx context.Context, r *runner.Runner, t *catalog.Table) (bool, error) {
-	if !IsLoadable(r, t) {
+	if !IsLoadable(t) {
 		return false, nil
 	}
 	found := false

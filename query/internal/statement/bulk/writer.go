@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/extsort"
 	"github.com/phantomdb/phantomdb/query/internal/base/spill"
@@ -91,7 +90,7 @@ type Target struct {
 func NewWriter(ctx context.Context, r *runner.Runner, sql string, t *catalog.Table, target Target) *Writer {
 	w := &Writer{runner: r, rows: rowwriter.New(r), table: t, Target: target}
 	w.BlockWriter = NewBlockWriter(ctx, r, sql, false, w.writeBlock)
-	if !target.Moves && r.SupportsFormat(meta.FormatFingerprint) {
+	if !target.Moves {
 		w.statistics = newRowStatistics(t)
 	}
 	return w

@@ -12,7 +12,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// Command takes a Position and returns a Result, in the protocol of backups. Releases up to 0.3.0 do not know it.
+// Command takes a Position and returns a Result, in the protocol of backups.
 const Command = "check"
 
 // A Position is where the next step begins. The replicas come first, in the order of their keys. The tables follow in the order of their

@@ -95,7 +95,7 @@ func (c *Checker) askReplicas(ctx context.Context, q digestRequest) (map[txn.Nod
 	digests := map[txn.NodeID]digest{}
 	for _, m := range sh.Members {
 		if !m.Learner {
-			digests[m.Node] = digest{Node: m.Node, Problem: "it does not answer, or runs 0.3.0 or earlier"}
+			digests[m.Node] = digest{Node: m.Node, Problem: "it does not answer"}
 		}
 	}
 	answers, _, err := digestTopic.Ask(ctx, c.r, slices.Sorted(maps.Keys(digests)), digestPatience, q)

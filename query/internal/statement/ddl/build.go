@@ -1,7 +1,6 @@
 package ddl
 
 import (
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -10,12 +9,8 @@ import (
 // dies, the leaseholder of the catalog does: otherwise all writes would maintain an index that no query reads, and a table would
 // stay read-only.
 
-// beginBuild records that this node builds an index or a primary key, and returns the build's ID. It returns 0 if
-// older releases are in the cluster, which do not know such records.
+// beginBuild records that this node builds an index or a primary key, and returns the build's ID.
 func (ch *Change) beginBuild(tx *txn.Tx, schema *catalog.Schema) (uint64, error) {
-	if !ch.Runner.SupportsFormat(meta.FormatFill) {
-		return 0, nil
-	}
 	return schema.BeginBuild(tx, uint64(ch.Runner.Node.ID()), ch.Runner.Node.Epoch())
 }
 

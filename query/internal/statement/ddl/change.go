@@ -1,7 +1,6 @@
 package ddl
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,9 +64,7 @@ func (ch *Change) Run(ctx context.Context) (tag string, filled int, err error) {
 	if err := ch.returnUnusedNumbers(ctx); err != nil {
 		return "", 0, err
 	}
-	if err = ch.requireClauseFormat(ch.node); err == nil {
-		filled, err = ch.dispatch(ctx, tag)
-	}
+	filled, err = ch.dispatch(ctx, tag)
 	if errors.Is(err, errInherited) {
 		err = ch.Host.InTransaction(ctx, func() error { return ch.changeSchemaInBlock(ctx) })
 	}
@@ -113,7 +110,7 @@ func (ch *Change) maxNewTables() int {
 // reserved for new tables. For the first temporary object it creates the session's temporary schema.
 func (ch *Change) prepareSchemaChange(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) (*catalog.Schema, error) {
 	schema = ch.Host.UnderSearchPath(schema)
-	if err := cmp.Or(ch.permitChange(ctx, schema), ch.requireDomainArrayFormat(schema)); err != nil {
+	if err := ch.permitChange(ctx, schema); err != nil {
 		return nil, err
 	}
 	schema, err := schema.Reserve(ctx, tx, ch.maxNewTables())

@@ -74,23 +74,6 @@ func TestHarmlessDDLWaitsForNoWriter(t *testing.T) {
 	})
 }
 
-func TestDDLWaitsBrieflyForWriters(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := sqltest.BootWithoutTableLocks(t, 3, 2)
-		writer, admin := w.Engines[0].Session(), w.Engines[1].Session()
-		defer writer.Close(t.Context())
-		defer admin.Close(t.Context())
-		run(t, admin, "create table t (id serial primary key)")
-		for _, ddl := range []string{"alter table t add n int", "create index on t (n)", "truncate t"} {
-			run(t, writer, "begin")
-			run(t, writer, "insert into t default values")
-			done := runBehind(t, admin, ddl, 700*time.Millisecond)
-			run(t, writer, "commit")
-			require.NoError(t, <-done)
-		}
-	})
-}
-
 func TestConcurrentIndexWaitsForOldWriters(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		w, old, admin := writerAndAdmin(t)

@@ -23,9 +23,6 @@ import (
 
 // runDatabaseCommand runs CREATE, DROP and ALTER DATABASE, GRANT, REVOKE and COMMENT on databases, and ALTER SYSTEM.
 func (ch *Change) runDatabaseCommand(ctx context.Context, command string) error {
-	if !ch.Runner.SupportsDatabases(ctx) {
-		return runner.ErrBeforeUpgrade(command+" is", "Until then, all database names refer to the same database.")
-	}
 	if _, err := ch.Cluster.CreateDirectory(ctx); err != nil {
 		return err
 	}

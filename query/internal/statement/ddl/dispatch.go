@@ -8,7 +8,6 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -43,7 +42,7 @@ func (ch *Change) dispatch(ctx context.Context, command string) (filled int, err
 		err = ch.withNamedLocks(ctx, ch.createIndex)
 	case n.GetIndexStmt() != nil:
 		err = ch.createIndex(ctx)
-	case n.GetDropStmt().GetConcurrent() && ch.Runner.SupportsFormat(meta.FormatTableVersions):
+	case n.GetDropStmt().GetConcurrent():
 		err = ch.withNamedLocks(ctx, ch.dropIndexConcurrently)
 	case ownerToRole(n) != nil, n.GetCreateFunctionStmt() != nil:
 		err = ch.changeTables(ctx, ch.catalogChange(ctx))

@@ -7,11 +7,9 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/schema/system"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/types/extension"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -53,7 +51,7 @@ func (ch *Change) changeExtensionIn(ctx context.Context, tx *txn.Tx, schema *cat
 		available, installed := extension.Find(name), schema.Extensions[name]
 		isBuiltIn := available != nil && available.IsBuiltIn
 		switch a := ch.Identity.LastAuthority(); {
-		case available == extension.PLpgSQL, isBuiltIn && !ch.Runner.SupportsFormat(meta.FormatRegistry): // which has no row
+		case available == extension.PLpgSQL: // which has no row
 		case ch.node.GetCreateExtensionStmt() != nil:
 			err = ch.createExtension(tx, schema, available)
 		case installed == nil && (drop.GetMissingOk() || isBuiltIn): // an earlier release may have created it
@@ -88,8 +86,6 @@ func (ch *Change) createExtension(tx *txn.Tx, schema *catalog.Schema, available 
 		return nil
 	case schema.Extensions[e.Name] != nil:
 		return sqlstate.New(sqlstate.DuplicateObject, "extension %q already exists", e.Name)
-	case !ch.Runner.SupportsFormat(meta.FormatRegistry):
-		return runner.ErrBeforeUpgrade("extension "+e.Name+" is", "Nodes of the old version do not have it.")
 	}
 	if err := cmp.Or(denied, checkVersion(available, s.Options), checkTargetSchema(schema, e.Namespace)); err != nil {
 		return err

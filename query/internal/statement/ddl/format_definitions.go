@@ -17,9 +17,9 @@ import (
 )
 
 // requireDefinitionFormat refuses what a statement has stored in tx, if some nodes could not bind it or a function that it calls. before is
-// the schema with which the statement began. In format 1 only defaults can be stored, which requireDefaultFormat checks.
+// the schema with which the statement began.
 func (ch *Change) requireDefinitionFormat(ctx context.Context, tx *txn.Tx, before *catalog.Schema) error {
-	format := max(ch.Runner.Format(), meta.FormatViews)
+	format := ch.Runner.Format()
 	if format >= meta.Format || !mayStoreSQL(ch.node) {
 		return nil
 	}

@@ -6,78 +6,35 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/phantomdb/phantomdb/cluster"
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 )
-
-// What nodes of format 4 would misread or ignore waits until the format is raised.
-func TestDefinitionsWaitForFormat5(t *testing.T) {
-	setup := []string{
-		"create table t (a int primary key, b text check (b similar to 'a%'))", "create domain d as int",
-		"create function f(int, int) returns int language sql as 'select 1'", "create extension if not exists pgcrypto",
-		"create table later (like t including constraints)", "create view plain as table t",
-		"create function fired() returns trigger language plpgsql as 'begin return new; end'", "create trigger g after insert on t execute function fired()",
-	}
-	waiting := []string{
-		"alter table later inherit t", "create extension citext", "create table m (a money)", "alter table t add c interval day", "create view v as select current_time",
-		"create domain e as d", "create table ds (a d[])", "create function g(d[]) returns int language sql as 'select 1'",
-		"alter table t add check (b similar to b)", "create operator ## (function = f, leftarg = int, rightarg = int)",
-		"create aggregate fs(int) (sfunc = f, stype = int)", "create index on t using brin (a)",
-		"create table p (a int) partition by list (a)", "create table heir () inherits (t)", "create policy p on t using (true)",
-		"alter table t enable row level security", "create table r (a int4range)", "alter table t add check (a <@ int4range(1, 9))",
-		"alter table t add unique (b) deferrable", "create table u (a int unique initially deferred)", "create table x (a int, exclude (a with =))",
-		"create constraint trigger c after insert on t for each row execute function fired()", "alter table t enable replica trigger g",
-		"create trigger i instead of insert on plain for each row execute function fired()", "create statistics s on a, b from t",
-		"create function h(refcursor) returns int return 1", "set session_replication_role = replica",
-	}
-	virtualtime.Test(t, func(t *testing.T) {
-		w := sqltest.BootWith(t, 1, 2, func(o *cluster.Options) { o.Format = 4 })
-		s := w.Engines[0].Session()
-		defer s.Close(t.Context())
-		for _, sql := range setup {
-			play(t, s, []step{{sql, nil}})
-		}
-		for _, sql := range waiting {
-			_, err := s.Run(t.Context(), sql)
-			assert.ErrorContains(t, err, "upgrade", sql)
-		}
-		w.RaiseFormat(t, 5)
-		for _, sql := range waiting {
-			play(t, s, []step{{sql, nil}})
-		}
-	})
-}
 
 // A definition waits for what it binds to, also in the functions that it calls, and for nothing else.
 func TestBoundDefinitionsWaitForTheirFormat(t *testing.T) {
 	setup := succeeding(
 		"create table t (a int primary key, b text, c char(3), n inet)", "create domain d as int",
-		"create function inlined(n int) returns int language sql immutable as 'select upper(int4range(0, n))'",
+		"create function inlined(n int) returns int language sql immutable as 'select cardinality(array_fill(n, array[1])::oid[])'",
 		"create function outer_one(n int) returns int language sql immutable as 'select 1; select inlined(n)'",
-		"create function declared(n int) returns int language plpgsql immutable as 'declare m money; begin return n; end'",
 		"create function called(n int) returns int language plpgsql immutable as 'begin return outer_one(n); end'",
-		"create function any_type(anyelement) returns bool language sql as 'select isempty(int4range(1, 1))'",
-		"create function fired() returns trigger language plpgsql as 'begin perform int4pl(1, 2); return new; end'",
+		"create function fired() returns trigger language plpgsql as 'begin perform inlined(1); return new; end'",
 		"create function plain(n int) returns int language sql immutable as 'select n'", "create view calls_plain as select plain(1)",
-		"create function isempty(text) returns bool language sql immutable as 'select true'",
 	)
 	allowed := succeeding(
-		"create view own_function as select isempty(b), 1 + n from t", "create view by_key as select a, b, max(c) from t group by a",
-		"create table copied as select upper(int4range(0, a)) from t", "create function bound(n int) returns int return plain(n)",
-		"create or replace function declared(n int) returns int language plpgsql immutable as 'declare m money := 1; begin return n; end'",
+		"create view by_key as select a, b, max(c) from t group by a", "create table copied as select inlined(a) from t",
+		"create function bound(n int) returns int return plain(n)",
+		"create or replace function called(n int) returns int language plpgsql immutable as 'begin return outer_one(n) + 0; end'",
 	)
 	waiting := []string{
-		"create index on t (inlined(a))", "create index concurrently on t (a) where outer_one(a) > 0", "alter table t add check (declared(a) > 0)",
+		"create index on t (inlined(a))", "create index concurrently on t (a) where outer_one(a) > 0", "alter table t add check (called(a) > 0)",
 		"alter table t add g int generated always as (called(a)) stored", "alter table t alter a set default inlined(1)", "alter domain d add check (inlined(value) > 0)",
-		"create view polymorphic as select any_type(a) from t", "create view address as select ctid::text c from t",
-		"create view root as select pg_partition_root('t')::text", "create materialized view m as select row_security_active('t')",
-		"create view folded as select null::point::text", "create view summed as select count(*) from t having range_agg(null::int4range) is null",
-		"create function standard(n int) returns int return int4pl(n, 1)", "create function with_default(n int default inlined(1)) returns int return n",
-		"create function takes(money) returns int language sql as 'select 1'", "create trigger g before insert on t for each row execute function fired()",
+		"create materialized view m as select inlined(1)", "create function standard(n int) returns int return inlined(n)",
+		"create function with_default(n int default inlined(1)) returns int return n", "create trigger g before insert on t for each row execute function fired()",
 		"create or replace function plain(n int) returns int language sql immutable as 'select inlined(n)'",
 	}
 	virtualtime.Test(t, func(t *testing.T) {
-		w := sqltest.BootWith(t, 1, 2, func(o *cluster.Options) { o.Format = 4 })
+		w := sqltest.BootWith(t, 1, 2, func(o *cluster.Options) { o.Format = meta.FormatArrayCasts - 1 })
 		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, append(setup, allowed...))
@@ -86,7 +43,7 @@ func TestBoundDefinitionsWaitForTheirFormat(t *testing.T) {
 			assert.ErrorContains(t, err, "upgrade", sql)
 		}
 		play(t, s, []step{{"begin", nil}, {waiting[0], []string{"!0A000"}}, {"rollback", nil}})
-		w.RaiseFormat(t, 5)
+		w.RaiseFormat(t, meta.FormatArrayCasts)
 		play(t, s, succeeding(waiting...))
 		play(t, s, succeeding("create view by_key_again as select a, b from t group by a"))
 	})

@@ -10,12 +10,10 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/routine"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/schema/system"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/query/value"
@@ -26,9 +24,6 @@ import (
 func (ch *Change) createFunctionIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) error {
 	s := ch.node.GetCreateFunctionStmt()
 	ch.notices = nil
-	if !ch.Runner.SupportsFormat(meta.FormatViews) {
-		return runner.ErrBeforeUpgrade("functions are", "")
-	}
 	f, err := ch.bindFunction(schema, s)
 	if err != nil {
 		return err
@@ -38,9 +33,6 @@ func (ch *Change) createFunctionIn(ctx context.Context, tx *txn.Tx, schema *cata
 	}
 	if ch.Settings.Now()["check_function_bodies"] == "off" { // as in a dump, which has a standard body of 0.5.0 as a string
 		f.Options = f.Options.Without(routine.Quoted)
-	}
-	if err := ch.requireBodyFormat(ctx, schema, f); err != nil {
-		return err
 	}
 	old := schema.Functions[f.Key()]
 	switch {
@@ -56,9 +48,7 @@ func (ch *Change) createFunctionIn(ctx context.Context, tx *txn.Tx, schema *cata
 	case old != nil:
 		f.Access, f.Comment = old.Access, old.Comment
 	default:
-		if f.Access = ch.newAccess(schema, catalog.FunctionObject, f.SchemaName()); ch.requireExecuteFormat(f.Access) != nil {
-			f.Access = catalog.OwnedBy(f.Access.OwnerID()) // as on the nodes of the old version
-		}
+		f.Access = ch.newAccess(schema, catalog.FunctionObject, f.SchemaName())
 	}
 	put := ch.putFunction
 	takesNewCalls := old == nil || f.Defaults() > old.Defaults() || f.Modes != old.Modes || !slices.EqualFunc(old.Args, f.Args, func(a, b catalog.Argument) bool { return a.Name == b.Name })
@@ -266,12 +256,6 @@ func (ch *Change) createTriggerIn(tx *txn.Tx, schema *catalog.Schema) error {
 	t, g, err := binder.BindTrigger(schema.WithLocale(ch.locale()), ch.sql, s)
 	if err != nil {
 		return err
-	}
-	if (len(s.TransitionRels) > 0 || slices.Contains(g.Events, catalog.Truncate) || g.IsBuiltIn()) && !ch.Runner.SupportsFormat(meta.FormatStoredSQL) {
-		return runner.ErrBeforeUpgrade("transition tables, built-in trigger functions and triggers on TRUNCATE are", "Nodes of the old version would not run them.")
-	}
-	if t.IsView() && !ch.Runner.SupportsFormat(meta.FormatRegistry) {
-		return runner.ErrBeforeUpgrade("triggers on views are", "Nodes of the old version would not run them.")
 	}
 	next := t.Copy()
 	if i := next.Trigger(g.Name); i >= 0 && !s.Replace {

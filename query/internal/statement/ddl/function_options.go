@@ -7,12 +7,10 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/routine"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/state/settings"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -46,14 +44,8 @@ func (ch *Change) permitLeakproof(options []*pgquery.Node) error {
 	return nil
 }
 
-// putFunction stores a new or changed function. It refuses options that not all nodes would apply.
+// putFunction stores a new or changed function.
 func (ch *Change) putFunction(tx *txn.Tx, schema *catalog.Schema, f *catalog.Function) (*catalog.Schema, error) {
-	if (f.SecurityDefiner || len(f.Settings) > 0) && !ch.Runner.SupportsFormat(meta.FormatFunctionOptions) {
-		return nil, runner.ErrBeforeUpgrade("SECURITY DEFINER and SET of a function are", "Nodes of the old version would ignore them.")
-	}
-	if f.HasDomain() && !ch.Runner.SupportsFormat(meta.FormatWholeTypes) {
-		return nil, runner.ErrBeforeUpgrade("a domain as the type of a parameter or a result is", "Nodes of the old version would not check it.")
-	}
 	next, err := schema.PutFunction(tx, *f)
 	if old := schema.Functions[f.Key()]; err == nil && old != nil && !computesAlike(schema, old, f) {
 		return ch.replaceInChecks(tx, schema, next, old)
@@ -74,9 +66,6 @@ func computesAlike(schema *catalog.Schema, old, f *catalog.Function) bool {
 // replaceInChecks gives the tables that call a function its new definition, which next has. As in PostgreSQL, existing rows are not checked
 // again. It fails if an index or a generated column calls the function, because their stored values would be wrong.
 func (ch *Change) replaceInChecks(tx *txn.Tx, schema, next *catalog.Schema, old *catalog.Function) (_ *catalog.Schema, err error) {
-	if caller := describeStoredCaller(schema, old, &dropSet{}); caller != "" && !ch.Runner.SupportsFormat(meta.FormatStoredSQL) {
-		return nil, runner.ErrBeforeUpgrade("replacements of a function that a table or a domain calls are", caller+" depends on "+describeFunction(old))
-	}
 	calls := func(d *catalog.Dependencies) bool { return d.HasFunction(old) }
 	for _, d := range schema.AllTypes() {
 		if calls(schema.DomainDependencies(d)) && d.Domain != nil {

@@ -3,17 +3,15 @@ package ddl
 import (
 	"slices"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
 // A new overload cannot take over a pinned call, so it costs no work for the definitions that have one. Those from before
-// meta.FormatPinnedCalls call by name. They get their pins when the overloads of that name first change.
+// format 4 call by name. They get their pins when the overloads of that name first change.
 
 // callsByName returns a test for stored SQL that calls the name of a function without a pin.
 func callsByName(f *catalog.Function) func(sql string) bool {
@@ -39,31 +37,10 @@ func (ch *Change) putOverload(tx *txn.Tx, schema *catalog.Schema, f *catalog.Fun
 		return nil, err
 	}
 	after, err := ch.putFunction(tx, before, f)
-	if err == nil && !ch.Runner.SupportsFormat(meta.FormatPinnedCalls) {
-		err = refuseCapturedCalls(before, after, f)
-	}
 	if err != nil {
 		return nil, err
 	}
 	return after, refuseChangedEntries(before, after, f)
-}
-
-// refuseCapturedCalls returns an error if f, which is new in after, takes over a stored call in spite of its casts, or makes it ambiguous.
-func refuseCapturedCalls(before, after *catalog.Schema, f *catalog.Function) error {
-	for _, p := range before.FindSQL(callsByName(f)) {
-		meaning, err := binder.PinCalls(before, p)
-		if err != nil {
-			continue
-		}
-		if p.Table != nil {
-			p.Table = p.Table.Copy()
-			p.Table.Dependencies = after.DependenciesOf(p.Table)
-		}
-		if text, _ := binder.PinCalls(after, p); text != meaning {
-			return runner.ErrBeforeUpgrade("an overload that suits a stored call is", "It would change what "+describeSQL(before, p)+" calls.")
-		}
-	}
-	return nil
 }
 
 // refuseChangedEntries returns an error if f, which is new in after, takes over a call in the body of a function whose results an index or

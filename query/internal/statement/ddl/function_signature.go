@@ -6,15 +6,14 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/schema/system"
 	"github.com/phantomdb/phantomdb/query/parse"
 )
 
-// Before meta.FormatWholeTypes, a bpchar in the signature of a function is stored as a text. The statement that has created such a function
-// must still replace it afterwards, and its signature must still name it.
+// Formats before 4 stored a bpchar in the signature of a function as a text. The statement that has created such a function
+// must still replace it, and its signature must still name it.
 
 // bindFunction binds a CREATE FUNCTION, with the signature under which it is stored.
 func (ch *Change) bindFunction(schema *catalog.Schema, s *pgquery.CreateFunctionStmt) (*catalog.Function, error) {
@@ -23,9 +22,6 @@ func (ch *Change) bindFunction(schema *catalog.Schema, s *pgquery.CreateFunction
 	differs := bpcharToText(former.ReturnType)
 	for _, p := range former.Parameters {
 		differs = bpcharToText(p.GetFunctionParameter().ArgType) || differs
-	}
-	if !ch.Runner.SupportsFormat(meta.FormatWholeTypes) {
-		return binder.BindCreateFunction(schema, ch.sql, former)
 	}
 	f, err := binder.BindCreateFunction(schema, ch.sql, s)
 	if err != nil {

@@ -3,11 +3,9 @@ package ddl
 import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/schema/system"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -24,9 +22,6 @@ func (g *grant) applyToFunctions(tx *txn.Tx, schema *catalog.Schema) error {
 		}
 		for _, f := range list {
 			access, err := g.apply(acl.FunctionObject(f))
-			if err == nil {
-				err = g.change.requireExecuteFormat(access)
-			}
 			if err == nil {
 				schema, err = schema.SetFunctionAccess(tx, f, access)
 			}
@@ -63,13 +58,4 @@ func (g *grant) functions(schema *catalog.Schema, n *pgquery.Node) (list []*cata
 		}
 	}
 	return list, g.authority.RequireUse(schema, name)
-}
-
-// requireExecuteFormat refuses privileges on a function that exclude some roles, while nodes that would not check them can join the
-// cluster.
-func (ch *Change) requireExecuteFormat(a *catalog.Access) error {
-	if a.PrivilegesOf(catalog.FunctionObject, nil)&catalog.MayExecute != 0 || ch.Runner.SupportsFormat(meta.FormatFunctionOptions) {
-		return nil
-	}
-	return runner.ErrBeforeUpgrade("revoking EXECUTE from PUBLIC is", "Nodes of the old version let all roles call all functions.")
 }

@@ -6,7 +6,6 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
@@ -27,8 +26,7 @@ func (ch *Change) createIndex(ctx context.Context) error {
 	var x catalog.Index
 	var namespace string
 	var table *catalog.Table
-	inSteps := s.Concurrent && ch.Runner.SupportsFormat(meta.FormatTableVersions)
-	if inSteps {
+	if s.Concurrent {
 		if err := ch.awaitSparedWriters(ctx); err != nil {
 			return err
 		}
@@ -53,13 +51,13 @@ func (ch *Change) createIndex(ctx context.Context) error {
 			next.Filling = true
 			next = c.AddIndex(next)
 		}
-		if err := ch.requireConstraintFormat(c); err != nil {
+		if err := ch.permitCheckCalls(ch.Host.LatestSchema(), c); err != nil {
 			return err
 		}
 		if x, err = ch.beginIndexBuild(tx, schema, c, next); err != nil {
 			return err
 		}
-		if inSteps {
+		if s.Concurrent {
 			_, err = schema.AlterInSteps(tx, c)
 		} else {
 			_, err = schema.Alter(tx, t, c)
@@ -69,7 +67,7 @@ func (ch *Change) createIndex(ctx context.Context) error {
 	if err != nil || x.ID == 0 {
 		return err
 	}
-	if inSteps {
+	if s.Concurrent {
 		if err := ch.endOldWriters(ctx, table, nil); err != nil {
 			return errors.Join(err, ch.abandonIndex(ctx, namespace, x))
 		}

@@ -6,7 +6,6 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/schema/system"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
@@ -47,7 +46,7 @@ func (ch *Change) LockReindexed(ctx context.Context, tables []*catalog.Table) (e
 	if slices.ContainsFunc(ch.node.GetReindexStmt().Params, func(n *pgquery.Node) bool { return n.GetDefElem().GetDefname() == "concurrently" }) {
 		mode = lock.ShareUpdateExclusive
 	}
-	for i := 0; err == nil && i < len(tables) && ch.Runner.SupportsFormat(meta.FormatLockModes); i++ {
+	for i := 0; err == nil && i < len(tables); i++ {
 		err = ch.DB.Locks.Holding(ctx, func(ctx context.Context, h *tablelock.Holder) error {
 			if _, err := h.Lock(ctx, []tablelock.Request{tablelock.Of(tables[i], mode)}, false); err != nil || mode == lock.Shared {
 				return err

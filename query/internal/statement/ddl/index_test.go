@@ -106,24 +106,6 @@ func TestAddedColumns(t *testing.T) {
 	})
 }
 
-// A transaction that has written rows without an index cannot commit after the index was created, at
-// any isolation level. New tables do not affect it.
-func TestIndexesAndOldSchemas(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := sqltest.BootWithoutTableLocks(t, 1, 2)
-		s, other := w.Engines[0].Session(), w.Engines[0].Session()
-		play(t, s, []step{{"create table t (a int primary key, b int)", nil}})
-		for _, level := range []string{"repeatable read", "serializable"} {
-			play(t, s, []step{{"begin isolation level " + level, nil}, {"insert into t values (1, 1)", nil}})
-			play(t, other, []step{{"create index on t (b)", nil}})
-			play(t, s, []step{{"commit", []string{"!40001"}}, {"select count(*) from t", []string{"0"}}})
-			play(t, s, []step{{"begin isolation level " + level, nil}, {"insert into t values (1, 1)", nil}})
-			play(t, other, []step{{"create table \"" + level + "\" (a int)", nil}})
-			play(t, s, []step{{"commit", nil}, {"delete from t", nil}})
-		}
-	})
-}
-
 // While a unique index is being filled, two rows can have the same key. Deleting one must not delete
 // the entry of the other.
 func TestFillingIndex(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/schema/inheritance"
@@ -95,7 +94,7 @@ func (ch *Change) storeLinks(tx *txn.Tx, schema *catalog.Schema) (_ *catalog.Sch
 		}
 	}
 	for _, top := range list {
-		if top == nil || tx.Format() < meta.FormatInheritanceLinks {
+		if top == nil {
 			continue
 		}
 		for _, t := range inheritance.Tree(schema, schema.Table(top.QualifiedName())) {

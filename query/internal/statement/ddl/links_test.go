@@ -3,16 +3,16 @@ package ddl_test
 import (
 	"testing"
 
-	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
+	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest"
+	"github.com/phantomdb/phantomdb/txn"
 )
 
 // Format 5 stores no links, so equal definitions stand for them. They hold after the upgrade, and later ones are explicit.
 func TestPartitionsOfFormat5GetTheirLinks(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := sqltest.BootWith(t, 1, 1, func(o *cluster.Options) { o.Format = meta.FormatInheritanceLinks - 1 })
+		w := sqltest.Boot(t, 1, 1)
 		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		const attached = `select inhrelid::regclass::text from pg_inherits join pg_index on indexrelid = inhrelid order by 1`
@@ -30,12 +30,21 @@ func TestPartitionsOfFormat5GetTheirLinks(t *testing.T) {
 			{"create index gone on p (w)", nil}, {"drop index gone", nil},
 			{"create index by_v on only p (v)", nil}, {"create index equal on p1 (v)", nil},
 			{"create unique index own on p1 (k, v)", nil},
+		})
+		w.ChangeCatalog(t, func(tx *txn.Tx, schema *catalog.Schema) (err error) {
+			for _, name := range []string{"p1", "p2", "p21"} {
+				unlinked := schema.Table(name).Copy()
+				unlinked.Unlink()
+				if schema, err = schema.AlterSparingWriters(tx, unlinked); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		play(t, s, []step{
 			{attached, []string{"equal", "p1_pkey", "p21_pkey", "p2_pkey"}}, {inherited, []string{"9"}},
 			{"alter index by_v attach partition equal", nil},
 			{"drop index equal", []string{"!2BP01"}},
-		})
-		w.RaiseFormat(t, meta.FormatInheritanceLinks)
-		play(t, s, []step{
 			{attached, []string{"equal", "p1_pkey", "p21_pkey", "p2_pkey"}}, {inherited, []string{"9"}},
 			{"create index later on p2 (v)", nil},
 			{"create unique index top on only p (k, v)", nil},

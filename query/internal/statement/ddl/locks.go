@@ -6,7 +6,6 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
 	"github.com/phantomdb/phantomdb/query/internal/state/tablelock"
@@ -117,9 +116,6 @@ func alterMode(n *pgquery.Node) lock.Mode {
 
 // withNamedLocks calls run, which changes the catalog in transactions of its own, under the statement's namedLocks.
 func (ch *Change) withNamedLocks(ctx context.Context, run func(ctx context.Context) error) error {
-	if !ch.Runner.SupportsFormat(meta.FormatLockModes) {
-		return run(ctx)
-	}
 	return ch.DB.Locks.Holding(ctx, func(ctx context.Context, h *tablelock.Holder) (err error) {
 		for acquired := true; acquired; { // a name can mean another table after the wait
 			var list []tablelock.Request

@@ -6,14 +6,12 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
+	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -58,60 +56,36 @@ func TestOverloadCannotCaptureStoredCalls(t *testing.T) {
 
 // Releases up to 0.3.0 stored calls by name, without casts.
 func TestCallsByNameKeepTheirMeaning(t *testing.T) {
-	for _, raiseFirst := range []bool{false, true} {
-		t.Run(fmt.Sprint("raiseFirst=", raiseFirst), func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
-				w := sqltest.BootWith(t, 1, 1, func(o *cluster.Options) { o.Format = 3 })
-				s := w.Engines[0].Session()
-				defer s.Close(t.Context())
-				play(t, s, storedCallers)
-				removeCasts(t, w)
-				play(t, s, []step{{"select pg_get_viewdef('v')", []string{" SELECT f(5);"}}})
-				if !raiseFirst {
-					play(t, s, []step{{betterOverload, nil}, {ambiguousOverload, []string{"!0A000"}}})
-					play(t, s, callersKeepMeaning)
-					require.Empty(t, storedSQL(t, w, `"#`), "older nodes would ignore pins")
-				}
-				w.RaiseFormat(t, meta.FormatPinnedCalls)
-				if play(t, s, []step{{ambiguousOverload, nil}}); raiseFirst {
-					play(t, s, []step{{betterOverload, nil}})
-				}
-				play(t, s, callersKeepMeaning)
-				play(t, s, []step{{"select pg_get_viewdef('v')", []string{" SELECT f(5::numeric);"}}, {"drop function f(int), f(numeric, int)", nil}})
-			})
-		})
-	}
+	virtualtime.Test(t, func(t *testing.T) {
+		w := sqltest.Boot(t, 1, 1)
+		s := w.Engines[0].Session()
+		defer s.Close(t.Context())
+		play(t, s, storedCallers)
+		removePinsAndCasts(t, w)
+		require.Empty(t, storedSQL(t, w, `"#`))
+		play(t, s, []step{{"select pg_get_viewdef('v')", []string{" SELECT f(5);"}}, {ambiguousOverload, nil}, {betterOverload, nil}})
+		play(t, s, callersKeepMeaning)
+		play(t, s, []step{{"select pg_get_viewdef('v')", []string{" SELECT f(5::numeric);"}}, {"drop function f(int), f(numeric, int)", nil}})
+	})
 }
 
-// removeCasts gives the storedCallers the text that 0.3.0 has for them.
-func removeCasts(t *testing.T, w *sqltest.Cluster) {
-	changeCatalog(t, w, func(tx *txn.Tx, schema *catalog.Schema) error {
-		_, err := schema.RewriteSQL(tx, func(string) bool { return true }, func(p catalog.StoredSQL) string { return strings.ReplaceAll(p.Text, "::numeric", "") })
+// removePinsAndCasts gives the storedCallers the text that 0.3.0 has for them.
+func removePinsAndCasts(t *testing.T, w *sqltest.Cluster) {
+	w.ChangeCatalog(t, func(tx *txn.Tx, schema *catalog.Schema) error {
+		_, err := schema.RewriteSQL(tx, func(string) bool { return true }, func(p catalog.StoredSQL) string {
+			return strings.ReplaceAll(storedsql.WithoutPins(p.Text), "::numeric", "")
+		})
 		return err
 	})
 }
 
 // storedSQL returns the stored SQL that has a string.
 func storedSQL(t *testing.T, w *sqltest.Cluster, part string) (list []catalog.StoredSQL) {
-	changeCatalog(t, w, func(_ *txn.Tx, schema *catalog.Schema) error {
+	w.ChangeCatalog(t, func(_ *txn.Tx, schema *catalog.Schema) error {
 		list = schema.FindSQL(func(sql string) bool { return strings.Contains(sql, part) })
 		return nil
 	})
 	return list
-}
-
-// changeCatalog calls change with the first database, and waits until the leases of its earlier schema have ended.
-func changeCatalog(t *testing.T, w *sqltest.Cluster, change func(*txn.Tx, *catalog.Schema) error) {
-	c, err := txn.NewClient(w.Node(1), w.Participants[0], txn.ClientOptions{Level: txn.Serializable})
-	require.NoError(t, err)
-	require.NoError(t, c.Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) error {
-		schema, err := catalog.Load(t.Context(), tx, nil)
-		if err != nil {
-			return err
-		}
-		return change(tx, schema)
-	}))
-	time.Sleep(time.Minute)
 }
 
 // A new overload in the body of a function must not change what an index has stored.

@@ -109,9 +109,6 @@ func (ch *Change) definePolicy(ctx context.Context, schema *catalog.Schema, t *c
 	if err == nil && s.WithCheck != nil {
 		p.Check, err = binder.BindPolicyCondition(ctx, schema, ch.sql, t, s.WithCheck)
 	}
-	if err == nil {
-		err = ch.requireOperatorFormat("select " + cmp.Or(p.Using, "null") + ", " + cmp.Or(p.Check, "null"))
-	}
 	return err
 }
 

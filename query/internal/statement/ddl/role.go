@@ -45,15 +45,6 @@ func roleAction(n *pgquery.Node) (string, func(*roleChange, context.Context) err
 	return "", nil
 }
 
-// RequireRoles refuses a statement in a cluster whose format has no roles.
-func (ch *Change) RequireRoles(ctx context.Context, command string) error {
-	if ch.Runner.SupportsDatabases(ctx) { // the same format introduced roles
-		return nil
-	}
-	return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not supported before the cluster's upgrade is finished", command).
-		With("Nodes of the old version do not support roles, and give all privileges to every user.", "When all nodes run the new version, finish the upgrade with phantom upgrade --raise.")
-}
-
 // put writes a role that is new or has changed.
 func (c *roleChange) put(role *catalog.Role) (err error) {
 	c.roles, err = c.roles.Put(c.tx, role)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
 	"github.com/phantomdb/phantomdb/query/internal/state/catalogcache"
@@ -22,9 +21,6 @@ func (c *roleChange) refuseDependents(ctx context.Context, role *catalog.Role) e
 	dir, err := catalog.LoadDirectory(ctx, c.tx, nil)
 	if err != nil {
 		return err
-	}
-	if c.tx.Format() < meta.FormatLockModes {
-		return c.refuseDependentsIn(ctx, dir, role)
 	}
 	// No DDL can name the role from here on, so other DDL must not make the commit fail.
 	return c.tx.ReadUnvalidated(func() error { return c.refuseDependentsIn(ctx, dir, role) })

@@ -6,14 +6,12 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/routine"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/schema/storedsql"
 	"github.com/phantomdb/phantomdb/query/internal/schema/system"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -60,9 +58,6 @@ func signatureOf(n *pgquery.Node) *pgquery.ObjectWithArgs {
 // changeRoutineIn runs a statement of routineCommand, and checks its privileges.
 func (ch *Change) changeRoutineIn(tx *txn.Tx, schema *catalog.Schema) error {
 	ch.notices = nil
-	if !ch.Runner.SupportsFormat(meta.FormatRegistry) {
-		return runner.ErrBeforeUpgrade("this "+routineCommand(ch.node)+" is", "")
-	}
 	rename, move := ch.node.GetRenameStmt(), ch.node.GetAlterObjectSchemaStmt()
 	if rename == nil && move == nil {
 		return ch.createRoutine(tx, schema)
@@ -180,9 +175,6 @@ func renameRoutine(tx *txn.Tx, schema *catalog.Schema, f *catalog.Function, name
 
 // moveRoutines moves routines to another schema. Casts are in none.
 func (ch *Change) moveRoutines(tx *txn.Tx, schema *catalog.Schema, list []*catalog.Function, target string) (next *catalog.Schema, err error) {
-	if len(list) > 0 && !ch.Runner.SupportsFormat(meta.FormatRegistry) {
-		return nil, runner.ErrBeforeUpgrade("renaming a schema that has functions is", "")
-	}
 	next = schema
 	for _, f := range list {
 		if err == nil && f.Form != routine.Cast {

@@ -8,12 +8,10 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/schema/system"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -48,12 +46,9 @@ func (ch *Change) createSchemaIn(ctx context.Context, tx *txn.Tx, schema *catalo
 		access = schema.AccessFor(owner, catalog.SchemaObject, "")
 		name = cmp.Or(name, ch.Identity.LastAuthority().Roles.NameOf(owner))
 	}
-	switch {
-	case system.Exists(schema, name) && s.IfNotExists:
+	if system.Exists(schema, name) && s.IfNotExists {
 		ch.noticeSkipped("schema %q already exists", name)
 		return nil
-	case !ch.Runner.SupportsFormat(meta.FormatNamespaces):
-		return runner.ErrBeforeUpgrade("schemas other than public are", "")
 	}
 	if err := checkNewSchema(schema, name); err != nil {
 		return err
@@ -97,9 +92,6 @@ func (ch *Change) alterSchemaIn(ctx context.Context, tx *txn.Tx, schema *catalog
 	old, err := findSchema(schema, name)
 	if err != nil {
 		return err
-	}
-	if !ch.Runner.SupportsFormat(meta.FormatNamespaces) {
-		return runner.ErrBeforeUpgrade(Command(ch.node)+" is", "")
 	}
 	next := *old
 	switch n := ch.node; {
@@ -305,9 +297,6 @@ func (ch *Change) dropSchemas(ctx context.Context, tx *txn.Tx, schema *catalog.S
 		if !slices.Contains(dropped, namespace) {
 			dropped = append(dropped, namespace)
 		}
-	}
-	if len(dropped) > 0 && !ch.Runner.SupportsFormat(meta.FormatNamespaces) {
-		return runner.ErrBeforeUpgrade("DROP SCHEMA is", "")
 	}
 	schema, err := ch.dropContents(ctx, tx, schema, dropped, d)
 	for i := 0; err == nil && i < len(dropped); i++ {

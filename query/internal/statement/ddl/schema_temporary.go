@@ -10,10 +10,8 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
 	"github.com/phantomdb/phantomdb/query/internal/state/tablelock"
 	"github.com/phantomdb/phantomdb/query/internal/statement/rowwriter"
@@ -40,9 +38,6 @@ func (ch *Change) createsTemporary(schema *catalog.Schema) bool {
 
 // createTemporarySchema creates the session's temporary schema, and returns the catalog with it in the search path.
 func (ch *Change) createTemporarySchema(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) (*catalog.Schema, error) {
-	if !ch.Runner.SupportsFormat(meta.FormatNamespaces) {
-		return nil, runner.ErrBeforeUpgrade("temporary objects are", "")
-	}
 	token, err := ch.Host.TemporaryToken(ctx)
 	if err != nil {
 		return nil, err
@@ -66,7 +61,7 @@ func refuseTemporaryMove(from, to string) error {
 func (ch *Change) mayUseTemporary() bool {
 	n, schema := ch.node, ch.Host.LatestSchema()
 	if ch.createsTemporary(schema) {
-		return ch.Runner.SupportsFormat(meta.FormatLockModes)
+		return true
 	}
 	if !ch.Overlay.HasTemporary() || n.GetReassignOwnedStmt() != nil || n.GetDropOwnedStmt() != nil {
 		return false

@@ -8,25 +8,14 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
 	"github.com/phantomdb/phantomdb/query/internal/state/tablelock"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/lock"
 )
-
-// requireSequenceFormat refuses sequences while nodes of an older release are in the cluster: these would not find the
-// defaults of columns.
-func (ch *Change) requireSequenceFormat() error {
-	if ch.Runner.SupportsFormat(meta.FormatSequences) {
-		return nil
-	}
-	return runner.ErrBeforeUpgrade("sequences are", "")
-}
 
 func sequenceNames(s *catalog.Schema) (names []string) {
 	for q := range s.AllSequences() {
@@ -42,9 +31,6 @@ func (ch *Change) createSequenceIn(tx *txn.Tx, schema *catalog.Schema) error {
 	if ch.notices = nil; s.IfNotExists && schema.IsNameTaken(binder.NewRelationName(schema, s.Sequence)) {
 		ch.noticeSkipped("relation %q already exists", s.Sequence.Relname)
 		return nil
-	}
-	if err := ch.requireSequenceFormat(); err != nil {
-		return err
 	}
 	c, err := binder.BindCreateSequence(schema, ch.sql, s)
 	if err != nil {
@@ -89,11 +75,6 @@ func setOwningColumn(tx *txn.Tx, schema *catalog.Schema, q *catalog.Sequence, t 
 
 // createColumnSequences creates the sequences of new serial and identity columns, which then own them.
 func (ch *Change) createColumnSequences(tx *txn.Tx, schema *catalog.Schema, t *catalog.Table, list []binder.ColumnSequence) (*catalog.Schema, error) {
-	if len(list) > 0 {
-		if err := ch.requireSequenceFormat(); err != nil {
-			return nil, err
-		}
-	}
 	for _, c := range list {
 		c.Sequence.Access = ch.newAccess(schema, catalog.SequenceObject, c.Sequence.SchemaName())
 		q, next, err := schema.CreateSequence(tx, c.Sequence)

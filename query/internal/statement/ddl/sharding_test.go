@@ -13,7 +13,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
@@ -37,26 +36,24 @@ func shardingOf(t *testing.T, w *sqltest.Cluster, name string) string {
 
 func TestDefaultSharding(t *testing.T) {
 	const ordered, byFirst = "range 1 []", "hash 16 [0]"
-	for _, c := range []struct{ sql, before, want string }{
-		{"create table t (a int primary key, b text unique)", byFirst + ", hash 16 [1]", ordered + ", " + ordered},
-		{"create table t (a int)", "hash 16 [1]", ordered},
-		{"create table t as select 1 a", "hash 16 [1]", ordered},
-		{"create table t (a date, b int, c int, primary key (a, b, c))", "hash 16 [0 1]", ordered},
-		{"create table t (a int, b int, c int unique, primary key (a, b), unique (a, c))", "hash 16 [0], hash 16 [2], hash 16 [0 2]", byFirst + ", " + ordered + ", " + byFirst},
-		{"create table t (a int, b int); alter table t add primary key (a, b)", byFirst, byFirst},
-		{"create table t (a int, b int, primary key (a, b)); alter table t drop constraint t_pkey, add primary key (a)", byFirst, ordered},
-		{"create table t (a int, b int) shard by range; alter table t add primary key (a, b)", ordered, ordered},
-		{"create table t (a int, b int); alter table t shard by range; alter table t add primary key (a, b)", ordered, ordered},
-		{"create table t (a int primary key, b int) shard by hash (a); create index on t (b)", byFirst + ", " + byFirst, byFirst + ", " + byFirst},
+	for _, c := range []struct{ sql, want string }{
+		{"create table t (a int primary key, b text unique)", ordered + ", " + ordered},
+		{"create table t (a int)", ordered},
+		{"create table t as select 1 a", ordered},
+		{"create table t (a date, b int, c int, primary key (a, b, c))", ordered},
+		{"create table t (a int, b int, c int unique, primary key (a, b), unique (a, c))", byFirst + ", " + ordered + ", " + byFirst},
+		{"create table t (a int, b int); alter table t add primary key (a, b)", byFirst},
+		{"create table t (a int, b int, primary key (a, b)); alter table t drop constraint t_pkey, add primary key (a)", ordered},
+		{"create table t (a int, b int) shard by range; alter table t add primary key (a, b)", ordered},
+		{"create table t (a int, b int); alter table t shard by range; alter table t add primary key (a, b)", ordered},
+		{"create table t (a int primary key, b int) shard by hash (a); create index on t (b)", byFirst + ", " + byFirst},
 	} {
 		virtualtime.Run(t, c.sql, func(t *testing.T) {
-			for format, want := range map[uint64]string{meta.FormatOrderedTables - 1: c.before, meta.FormatOrderedTables: c.want} {
-				w := sqltest.BootWith(t, 1, 0, func(o *cluster.Options) { o.Format = format })
-				s := w.Engines[0].Session()
-				sqltest.RunEach(t, s, strings.Split(c.sql, ";")...)
-				s.Close(t.Context())
-				require.Equal(t, want, shardingOf(t, w, "t"), "format %d", format)
-			}
+			w := sqltest.Boot(t, 1, 0)
+			s := w.Engines[0].Session()
+			sqltest.RunEach(t, s, strings.Split(c.sql, ";")...)
+			s.Close(t.Context())
+			require.Equal(t, c.want, shardingOf(t, w, "t"))
 		})
 	}
 }

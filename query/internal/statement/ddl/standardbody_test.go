@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/sqltest"
@@ -48,12 +47,12 @@ var takeovers = succeeding(
 	"set search_path = own, pg_catalog, public",
 )
 
-// What 0.5.0 has stored for RETURN and BEGIN ATOMIC is safe without any action, also before the format is raised.
+// What 0.5.0 has stored for RETURN and BEGIN ATOMIC is safe without any action.
 func TestFormerBodiesCannotBeTakenOver(t *testing.T) {
 	for name, makeFormer := range map[string]func(*testing.T, *sqltest.Cluster){"stored": removeFunctionOptions, "dumped": nil} {
 		t.Run(name, func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
-				w := sqltest.BootWith(t, 1, 2, func(o *cluster.Options) { o.Format = 5 })
+				w := sqltest.Boot(t, 1, 2)
 				s := w.Engines[0].Session()
 				defer s.Close(t.Context())
 				play(t, s, succeeding("create role intruder", "create schema own authorization intruder", "grant create on schema public to intruder",
@@ -114,7 +113,7 @@ func TestLookalikeOfFormerBodyKeepsItsColumn(t *testing.T) {
 
 // removeFunctionOptions stores all functions as a node of 0.5.0 would have created them.
 func removeFunctionOptions(t *testing.T, w *sqltest.Cluster) {
-	changeCatalog(t, w, func(tx *txn.Tx, schema *catalog.Schema) (err error) {
+	w.ChangeCatalog(t, func(tx *txn.Tx, schema *catalog.Schema) (err error) {
 		for _, old := range schema.Functions {
 			f := *old
 			f.Options = nil
@@ -126,21 +125,21 @@ func removeFunctionOptions(t *testing.T, w *sqltest.Cluster) {
 	})
 }
 
-// Nodes of 0.5.0 read only Function.Body, so a standard body needs no new format.
+// Nodes of 0.5.0 have read only Function.Body, and may have left the pins of a standard body dangling.
 func TestStandardBodyRunsAsString(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w := sqltest.BootWith(t, 1, 2, func(o *cluster.Options) { o.Format = 5 })
+		w := sqltest.Boot(t, 1, 2)
 		s := w.Engines[0].Session()
 		defer s.Close(t.Context())
 		play(t, s, succeeding("create table t (a int)", "create function fee(numeric) returns int return 7",
 			"create function put(a int) returns int begin atomic insert into t values (fee(a) + a) returning *; end",
 			"alter function fee rename to charge", "alter table t rename to u"))
-		changeCatalog(t, w, func(_ *txn.Tx, schema *catalog.Schema) error {
+		w.ChangeCatalog(t, func(_ *txn.Tx, schema *catalog.Schema) error {
 			require.Equal(t, "INSERT INTO public.u (a) VALUES (public.charge($1::numeric) + $1) RETURNING u.a", schema.Overloads("put")[0].Body)
 			return nil
 		})
-		// Such a node can drop the callee, and create it with another number.
-		changeCatalog(t, w, func(tx *txn.Tx, schema *catalog.Schema) (err error) {
+		// Such a node could drop the callee, and create it with another number.
+		w.ChangeCatalog(t, func(tx *txn.Tx, schema *catalog.Schema) (err error) {
 			callee := schema.Overloads("charge")[0]
 			if schema, err = schema.DropFunction(tx, callee); err == nil {
 				_, err = schema.PutFunction(tx, *callee)

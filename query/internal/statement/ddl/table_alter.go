@@ -119,13 +119,10 @@ func (ch *Change) permitAlteration(ctx context.Context, tx *txn.Tx, schema *cata
 	if err := ch.requireColumnFormat(a.Table.Columns); err != nil {
 		return err
 	}
-	if err := ch.requireConstraintFormat(a.Table); err != nil {
+	if err := ch.permitCheckCalls(ch.Host.LatestSchema(), a.Table); err != nil {
 		return err
 	}
 	if err := ch.permitValidation(ctx, schema, a); err != nil {
-		return err
-	}
-	if err := ch.requireDefaultFormat(schema, old, a.Table); err != nil {
 		return err
 	}
 	return ch.refusePendingChecks(tx, old, a.Table)

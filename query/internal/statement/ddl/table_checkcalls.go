@@ -3,11 +3,9 @@ package ddl
 import (
 	"slices"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/types/function"
 	"github.com/phantomdb/phantomdb/query/internal/types/plpgsql"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -33,9 +31,6 @@ func (ch *Change) permitDomainCalls(schema *catalog.Schema, t *catalog.Type) err
 }
 
 func (ch *Change) permitCallees(schema *catalog.Schema, callees []*catalog.Function) error {
-	if !ch.Runner.SupportsFormat(meta.FormatMutableChecks) {
-		return runner.ErrBeforeUpgrade("calls of this function in a constraint are", "Nodes of the old version could not check the rows.")
-	}
 	for _, f := range callees {
 		if f.Volatility != "immutable" && needsSession(schema.WithSearchPath(f.InlinePath(), ""), f) {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "function %s uses a table or the session, and so is not supported in a constraint", f.Name).

@@ -1,7 +1,6 @@
 package ddl
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -55,7 +54,7 @@ func (ch *Change) createTableIn(ctx context.Context, tx *txn.Tx, schema *catalog
 	if schema, err = ch.createColumnSequences(tx, schema, t, sequences); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(ch.requireConstraintFormat(t), ch.requireDefaultFormat(schema, nil, t)); err != nil {
+	if err := ch.permitCheckCalls(ch.Host.LatestSchema(), t); err != nil {
 		return nil, err
 	}
 	for _, parent := range schema.Parents(t) {

@@ -6,10 +6,8 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/internal/state/syntax"
 	"github.com/phantomdb/phantomdb/query/internal/statement/bulk"
 )
@@ -46,15 +44,12 @@ func (ch *Change) createTableAs(ctx context.Context, schema *catalog.Schema, s *
 	}
 	t, fill, err := binder.BindCreateAsContext(ctx, schema.WithLocale(ch.locale()), ch.sql, s, ch.Host.ParameterTypes())
 	if err == nil {
-		err = cmp.Or(ch.requireColumnFormat(t.Columns), ch.requireConstraintFormat(t), ch.requireViewFormat(schema, t))
+		err = cmp.Or(ch.requireColumnFormat(t.Columns), ch.permitCheckCalls(ch.Host.LatestSchema(), t))
 	}
 	if err != nil {
 		return 0, err
 	}
 	view := t.View
-	if view != nil && !ch.Runner.SupportsFormat(meta.FormatViews) {
-		return 0, runner.ErrBeforeUpgrade("materialized views are", "")
-	}
 	t.View = nil
 	if t, err = ch.createSharded(ch.Host.Tx(), schema, t); err != nil {
 		return 0, err

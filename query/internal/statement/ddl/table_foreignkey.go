@@ -9,13 +9,11 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
 	"github.com/phantomdb/phantomdb/query/internal/schema/system"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -175,9 +173,6 @@ func (ch *Change) truncatedTables(tx *txn.Tx, schema *catalog.Schema, s *pgquery
 func (ch *Change) permitForeignKeysOff(ctx context.Context, old, t *catalog.Table) error {
 	if old.ForeignKeysOff == t.ForeignKeysOff && slices.Equal(old.DisabledKeys, t.DisabledKeys) {
 		return nil
-	}
-	if !ch.Runner.SupportsFormat(meta.FormatReplicaRole) {
-		return runner.ErrBeforeUpgrade("DISABLE TRIGGER ALL of a table with foreign keys is", "Nodes of the old version would ignore it.")
 	}
 	a, err := ch.Host.Authority(ctx)
 	if err == nil && !a.Super {

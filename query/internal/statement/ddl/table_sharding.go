@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
@@ -28,7 +27,7 @@ func (ch *Change) setSharding(t *catalog.Table) error {
 			}
 		}
 		t.SetSharding(catalog.Hash, buckets, shard)
-	case ch.Runner.Buckets == 0 && ch.Runner.SupportsFormat(meta.FormatOrderedTables):
+	case ch.Runner.Buckets == 0:
 		t.SetAutoSharding()
 	default:
 		t.SetSharding(catalog.Hash, buckets, t.DefaultShardKey())

@@ -29,13 +29,6 @@ func (ch *Change) truncate(ctx context.Context, s *pgquery.TruncateStmt) error {
 	if err == nil && s.RestartSeqs {
 		err = ch.lockSequencesOf(ctx, schema, list)
 	}
-	if err == nil && !ch.inBlock {
-		ids := make([]uint32, len(list))
-		for i, t := range list {
-			ids[i] = t.ID
-		}
-		err = ch.DB.AwaitWritersBriefly(ctx, ch.Host.Tx(), ids)
-	}
 	if err != nil {
 		return err
 	}
@@ -67,7 +60,7 @@ func (ch *Change) replaceTables(ctx context.Context, list []*catalog.Table) (err
 		if err != nil {
 			return err
 		}
-		if t = schema.Table(t.QualifiedName()); t != nil { // before format 4 Edit can find a later schema
+		if t = schema.Table(t.QualifiedName()); t != nil {
 			schema, err = schema.Truncate(ch.Host.Tx(), t)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/schema/schemaindex"
@@ -20,35 +19,6 @@ import (
 // A constraint on a non-empty table is added in steps, like an index. First all writers enforce it. Then the rows are read at a later
 // timestamp, without blocking writers: those that violate it are older than the constraint. Then it is marked as valid. In a
 // transaction block, and if the statement changes more, all happens in one transaction.
-
-// requireConstraintFormat refuses constraints, and indexes that compute something, while nodes that would not maintain them
-// can join the cluster.
-func (ch *Change) requireConstraintFormat(t *catalog.Table) error {
-	if t != nil && !ch.Runner.SupportsFormat(meta.FormatStoredSQL) {
-		if what := binder.NeedsStoredSQL(ch.Host.LatestSchema(), t); what != "" {
-			return runner.ErrBeforeUpgrade(what, "Nodes of the old version could not maintain the table.")
-		}
-		for i := range t.Columns {
-			t.Columns[i].ASCIICase = false // they would compute other index entries
-		}
-	}
-	if t != nil && t.HasExclusions() && !ch.Runner.SupportsFormat(meta.FormatExclusions) {
-		return runner.ErrBeforeUpgrade("exclusion constraints and deferrable unique constraints are", "Nodes of the old version would not enforce them.")
-	}
-	if err := ch.permitCheckCalls(ch.Host.LatestSchema(), t); err != nil {
-		return err
-	}
-	ch.keepFormerTypes(t)
-	if t == nil || len(t.Checks)+len(t.ForeignKeys) == 0 && !t.Computes() || ch.Runner.SupportsFormat(meta.FormatConstraints) {
-		return nil
-	}
-	if t.Computes() {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "partial indexes, GIN indexes and expression indexes need format %d of the database", meta.FormatConstraints).
-			With("Nodes of an earlier version would not maintain them.", "Upgrade all nodes, then run phantom upgrade --raise.")
-	}
-	return sqlstate.New(sqlstate.FeatureNotSupported, "CHECK and FOREIGN KEY constraints need format %d of the database", meta.FormatConstraints).
-		With("Nodes of an earlier version would not enforce them.", "Upgrade all nodes, then run phantom upgrade --raise.")
-}
 
 // validatesLater reports whether the existing rows are checked by validateLater, and not in the transaction of the alteration.
 func (ch *Change) validatesLater(a *binder.Alteration) bool {
@@ -96,10 +66,10 @@ func holdHasRows(ctx context.Context, tx *txn.Tx, t *catalog.Table) (found bool,
 	return found, err
 }
 
-// underLock calls scan, which reads a table whose writers the statement has locked out, or whose writers enforce what scan checks. Without
-// table locks, or if the snapshot may be older than these, the commit fails if the rows have changed.
+// underLock calls scan, which reads a table whose writers the statement has locked out, or whose writers enforce what scan checks. If
+// the snapshot may be older than the table locks, the commit fails if the rows have changed.
 func underLock(tx *txn.Tx, scan func() error) error {
-	if tx.PerStatement() && tx.Format() >= meta.FormatLockModes {
+	if tx.PerStatement() {
 		return scan()
 	}
 	return tx.HoldReads(scan)

@@ -93,7 +93,7 @@ func (ch *Change) createIndexInBlock(ctx context.Context, schema *catalog.Schema
 	}
 	c := t.Copy()
 	x = c.AddIndex(x)
-	if err := ch.requireConstraintFormat(c); err != nil {
+	if err := ch.permitCheckCalls(ch.Host.LatestSchema(), c); err != nil {
 		return err
 	}
 	if _, err = schema.Alter(ch.Host.Tx(), t, c); err != nil {

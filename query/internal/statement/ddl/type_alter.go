@@ -82,7 +82,7 @@ func (ch *Change) alterAttributes(schema *catalog.Schema, t *catalog.Type) error
 	}
 	err := binder.BindAlterComposite(schema, ch.sql, t, ch.node.GetAlterTableStmt())
 	for i := 0; err == nil && i < len(t.Composite.Fields); i++ {
-		err = ch.requireTypeFormat(&t.Composite.Fields[i].Type)
+		err = ch.requireTypeFormat(t.Composite.Fields[i].Type)
 	}
 	return err
 }

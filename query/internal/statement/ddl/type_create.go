@@ -5,12 +5,10 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
 	"github.com/phantomdb/phantomdb/query/internal/schema/system"
 	"github.com/phantomdb/phantomdb/query/internal/state/acl"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/parse"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
@@ -91,9 +89,6 @@ func (ch *Change) changeTypeIn(ctx context.Context, tx *txn.Tx, schema *catalog.
 
 // createTypeIn runs CREATE TYPE and CREATE DOMAIN.
 func (ch *Change) createTypeIn(tx *txn.Tx, schema *catalog.Schema, s typeStatement) (err error) {
-	if !ch.Runner.SupportsFormat(meta.FormatTypes) {
-		return runner.ErrBeforeUpgrade("enums, domains and composite types are", "Nodes of the old version cannot read them.")
-	}
 	name := asRangeVar(s.names)
 	var t catalog.Type
 	if err := nameType(schema, &t, binder.CreationNamespace(schema, name), name.Relname); err != nil {
@@ -102,17 +97,13 @@ func (ch *Change) createTypeIn(tx *txn.Tx, schema *catalog.Schema, s typeStateme
 	t.Access = ch.newAccess(schema, catalog.TypeObject, t.SchemaName())
 	if s.domain {
 		err = binder.BindCreateDomain(schema.WithLocale(ch.locale()), ch.sql, &t, ch.node.GetCreateDomainStmt())
-		if err == nil && t.Domain.Base.Domain != 0 && !ch.Runner.SupportsFormat(meta.FormatRegistry) {
-			err = runner.ErrBeforeUpgrade("a domain over a domain is", "Nodes of the old version would not check it.")
-		}
 		if err == nil {
-			t.Domain.WholeTypes = ch.Runner.SupportsFormat(meta.FormatWholeTypes)
-			err = ch.requireTypeFormat(&t.Domain.Base)
+			err = ch.requireTypeFormat(t.Domain.Base)
 		}
 	} else if c := ch.node.GetCompositeTypeStmt(); c != nil {
 		err = binder.BindCreateComposite(schema, ch.sql, &t, c)
 		for i := 0; err == nil && i < len(t.Composite.Fields); i++ {
-			err = ch.requireTypeFormat(&t.Composite.Fields[i].Type)
+			err = ch.requireTypeFormat(t.Composite.Fields[i].Type)
 		}
 	}
 	for _, n := range ch.node.GetCreateEnumStmt().GetVals() {

@@ -6,10 +6,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/planner/binder"
-	"github.com/phantomdb/phantomdb/query/internal/state/runner"
 	"github.com/phantomdb/phantomdb/query/sqlstate"
 	"github.com/phantomdb/phantomdb/txn"
 )
@@ -38,13 +36,7 @@ func (ch *Change) createView(ctx context.Context) error {
 func (ch *Change) createViewIn(ctx context.Context, tx *txn.Tx, schema *catalog.Schema) (*catalog.Table, error) {
 	s := ch.node.GetViewStmt()
 	ch.notices = nil
-	if !ch.Runner.SupportsFormat(meta.FormatViews) {
-		return nil, runner.ErrBeforeUpgrade("views are", "")
-	}
 	t, err := binder.BindCreateViewContext(ctx, schema.WithLocale(ch.locale()), ch.sql, proto.CloneOf(s)) // binding changes the tree
-	if err == nil {
-		err = ch.requireViewFormat(schema, t)
-	}
 	if err != nil {
 		return nil, err
 	}

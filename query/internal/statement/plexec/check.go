@@ -46,23 +46,6 @@ func CheckNewBody(ctx context.Context, r *runner.Runner, schema *catalog.Schema,
 	return nil
 }
 
-// DeclaresDomain reports whether a function has a variable of a domain, under the search path of the schema or under its own. It is false
-// if the body has a syntax error.
-func DeclaresDomain(ctx context.Context, r *runner.Runner, schema *catalog.Schema, definition *catalog.Function) bool {
-	if definition.Language == "sql" || len(schema.Types) == 0 {
-		return false
-	}
-	own := *definition // see CheckNewBody
-	body, err := syntax.ParseBodyUntilCanceled(ctx, r, definition.Body, func() (*functionBody, error) { return parseBody(ctx, &own) })
-	return err == nil && slices.ContainsFunc(body.Variables, func(v *plpgsql.Variable) bool {
-		isDomain := func(in *catalog.Schema) bool {
-			t, err := binder.BindVariableType(in, v.Type)
-			return err == nil && t.Domain != 0
-		}
-		return v.Type != "" && (isDomain(schema) || isDomain(schema.WithSearchPath(definition.InlinePath(), "")))
-	})
-}
-
 // bindStatement binds a statement of a function in SQL, and returns its columns. It only returns the errors that PostgreSQL would have
 // too. known is false if the statement may be valid although it could not be bound, because it is DDL or uses a feature that is
 // missing. Its function can then be created.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/executor/exec"
 	"github.com/phantomdb/phantomdb/query/internal/planner/plan"
@@ -72,9 +71,6 @@ func (c *Change) locksRow(tx *txn.Tx, key string) bool {
 
 // noteTentative records those of some keys that the transaction has not locked yet.
 func (l *Locks) noteTentative(tx *txn.Tx, keys ...string) {
-	if tx.Format() < meta.FormatLockModes {
-		return
-	}
 	for _, key := range keys {
 		if !tx.MayHaveLock(key) {
 			l.tentative = append(l.tentative, key)
@@ -328,7 +324,7 @@ func (s *Transaction) tryLocks(ctx context.Context, l *plan.Lock, keys []string,
 // row.
 func (s *Transaction) lockReferencedEntries(ctx context.Context, l *plan.Lock, keys []string) error {
 	t, tx := l.Table, s.Tx
-	if l.Mode != lock.KeyExclusive || len(t.Indexes) == 0 || s.Locks == nil || s.Locks.Plan == nil || tx.Format() < meta.FormatLockModes {
+	if l.Mode != lock.KeyExclusive || len(t.Indexes) == 0 || s.Locks == nil || s.Locks.Plan == nil {
 		return nil
 	}
 	referrers := slices.DeleteFunc(slices.Clone(s.Locks.Plan.Schema.ReferencesTo(t.QualifiedName())), func(r catalog.Referrer) bool { return r.Index == 0 })

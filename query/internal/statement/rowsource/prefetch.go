@@ -111,9 +111,6 @@ func (s *Transaction) LocalRows(ctx context.Context, keys []string, visit func(k
 // PrefetchKeys reads or locks rows of one table in one round trip, as Row is about to do one by one. The keys are in order.
 func (s *Transaction) PrefetchKeys(ctx context.Context, keys []string) error {
 	defer s.Tx.ReadBefore(s.Tx.ReadBefore(s.Before))
-	if s.Tx.Format() < meta.FormatRowBatches {
-		return nil
-	}
 	if _, err := s.lockBeforeRead(ctx, keys...); err != nil {
 		return err
 	}

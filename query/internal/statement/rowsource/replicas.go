@@ -17,7 +17,7 @@ const maxReplicaRows = 32 << 10
 
 // SuitsReplicas reports whether some tables are small by their statistics, and this node has replicas of several shards with the calls.
 func (s *Transaction) SuitsReplicas(tables []*catalog.Table, calls []exec.Call) bool {
-	if s.Alone || len(calls) < 2 || (!s.areSmall(tables) && !shortcut.QuietReplicas.IsEager()) {
+	if len(calls) < 2 || (!s.areSmall(tables) && !shortcut.QuietReplicas.IsEager()) {
 		return false
 	}
 	n := s.Runner.Node

@@ -89,9 +89,6 @@ func (s shardSource) Span() (start, end string) { return s.rows.Span() }
 // Attachment returns a piece of a large value, if this replica has it.
 func (s shardSource) Attachment(key string) ([]byte, bool, error) { return s.rows.Attachment(key) }
 
-// Format returns the cluster's format, for the encoding of the answer.
-func (s shardSource) Format() uint64 { return s.rows.Format() }
-
 // Open returns an iterator over this replica's rows in [start, end). It implements exec.Source.
 func (s shardSource) Open(_ context.Context, start, end string) exec.Rows {
 	from, to := s.rows.Span()

@@ -43,7 +43,7 @@ func (s Transaction) TailStart(ctx context.Context, start, end string, n int) (s
 	defer s.Tx.ReadBefore(s.Tx.ReadBefore(s.Before))
 	start = s.Tx.TailOfWrites(start, end, n)
 	parts := s.Runner.Node.Parts(meta.Span{Start: start, End: end})
-	if _, known := s.prefetchedRows(start, end); known || len(parts) == 0 || !s.Runner.SupportsFormat(meta.FormatTail) {
+	if _, known := s.prefetchedRows(start, end); known || len(parts) == 0 {
 		return start, nil
 	}
 	last := parts[len(parts)-1].Span

@@ -36,8 +36,6 @@ type Transaction struct {
 	CallRows func(ctx context.Context, call *function.UserCall, args []value.Value, emit func(row []value.Value) error) error
 	// Before hides the writes of this command and of later ones, unless it is 0.
 	Before txn.Command
-	// Alone runs all fragments on this node, because others lack something that the query needs.
-	Alone bool
 	// isSingleNode says that the cluster is known to be; asking reads the clock. Its place keeps the struct within the 128 bytes that a
 	// closure captures without an allocation.
 	isSingleNode bool
@@ -164,9 +162,6 @@ func (s Transaction) InOneShard(start, end string) bool {
 
 // callsByShard appends a call for each shard in the span of c, none if the fragment is to run on this node.
 func (s Transaction) callsByShard(c *exec.Call, list []txn.Call) []txn.Call {
-	if s.Alone {
-		return list
-	}
 	had := len(list)
 	if s.InOneShard(c.Start, c.End) {
 		list = append(list, txn.Call{Start: c.Start, End: c.End, Arg: c.Arg}) // the usual case: one shard

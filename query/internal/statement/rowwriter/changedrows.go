@@ -111,8 +111,7 @@ func (c *ChangedRows) EachChunk(fn func(rows [][]value.Value) error) error {
 	}
 }
 
-// nextChunk returns the next rows from the file: one chunk, or fewer large rows. It converts them to
-// their stored form.
+// nextChunk returns the next rows from the file: one chunk, or fewer large rows.
 func (c *ChangedRows) nextChunk() (rows [][]value.Value, err error) {
 	for bytes := 0; len(rows) < chunkRows() && bytes < maxChunkBytes; {
 		chunk, err := c.More.Take(min(64, c.More.RowsWithin(maxChunkBytes/4)))
@@ -127,7 +126,7 @@ func (c *ChangedRows) nextChunk() (rows [][]value.Value, err error) {
 		}
 		rows = append(rows, chunk...)
 	}
-	return c.Runner.ToStoredForm(rows)
+	return rows, nil
 }
 
 // ExceedsChunk reports whether there is more than one chunk.

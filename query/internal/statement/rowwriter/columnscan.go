@@ -10,7 +10,6 @@ import (
 	"unsafe"
 
 	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/query/catalog"
 	"github.com/phantomdb/phantomdb/query/internal/base/shortcut"
 	"github.com/phantomdb/phantomdb/query/internal/state/runner"
@@ -39,7 +38,7 @@ func ScanColumns(ctx context.Context, r *runner.Runner, tx *txn.Tx, t *catalog.T
 		for start, end := t.Span(bucket); start < end; {
 			var err error
 			isLarge := s.wholeRows >= shortcut.ColumnScan.Limit(firstBatch)
-			if shortcut.ColumnScan.Take(isLarge && start >= s.wholeUntil && r.SupportsFormat(meta.FormatColumnScans)) {
+			if shortcut.ColumnScan.Take(isLarge && start >= s.wholeUntil) {
 				start, err = s.readColumns(ctx, start, end)
 			} else {
 				start, err = s.readWholeRows(ctx, start, end)

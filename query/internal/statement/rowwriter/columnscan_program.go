@@ -17,8 +17,8 @@ import (
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// ColumnProgramName is the txn.Program that returns some columns of the first rows of its span. It needs meta.FormatColumnScans. A
-// fragment cannot replace it: one with a large result sends no pages, but leaves the whole rows to the caller.
+// ColumnProgramName is the txn.Program that returns some columns of the first rows of its span. A fragment cannot replace it: one with a large
+// result sends no pages, but leaves the whole rows to the caller.
 const ColumnProgramName = "query.columns"
 
 // A page ends at maxColumnPageBytes, or after maxColumnScanBytes of stored rows, which take about 10 ms.

@@ -38,13 +38,13 @@ func (w Writer) appendEntries(list []catalog.Entry, room []byte, s rowStore, t *
 // the references of all columns that are out of line.
 func (w Writer) PutLargeValues(t *catalog.Table, values []value.Value, kept LargeValues, put func(key string, piece []byte) error) (LargeValues, error) {
 	columns := t.AttachedColumns(values)
-	if len(columns) == 0 || !w.runner.SupportsFormat(meta.FormatLargeValues) {
+	if len(columns) == 0 {
 		shortcut.Attachments.Count(false)
 		return kept, nil
 	}
 	key := t.RowKey(values)
 	keyFits := len(catalog.PieceKey(key, &row.Large{Attached: true}, 0)) < meta.MaxKeyBytes
-	attaches := shortcut.Attachments.Take(keyFits && w.runner.SupportsFormat(meta.FormatAttachments))
+	attaches := shortcut.Attachments.Take(keyFits)
 	if !attaches {
 		columns = t.LargeColumns(values)
 	}

@@ -17,8 +17,7 @@ type Aggregate struct {
 	// User is set for the call of an aggregate that CREATE AGGREGATE has made.
 	User *UserAggregate
 
-	begin  func() State
-	legacy bool // only fragments of nodes of older versions call it
+	begin func() State
 }
 
 // A State is the state of an aggregate for one group. The caller skips rows with a null argument.
@@ -47,11 +46,7 @@ func (a *Aggregate) Begin() State {
 
 // Aggregates returns the overloads of an aggregate, in the order in which they are tried.
 func Aggregates(name string) []*Aggregate {
-	list := aggregates[name]
-	for len(list) > 0 && list[len(list)-1].legacy {
-		list = list[:len(list)-1]
-	}
-	return list
+	return aggregates[name]
 }
 
 var aggregates = func() map[string][]*Aggregate {
@@ -87,8 +82,6 @@ var aggregates = func() map[string][]*Aggregate {
 	add("string_agg", kind{text, text}, text, func() State { return &stringAgg{kind: text} })
 	add("string_agg", kind{value.Bytea, value.Bytea}, value.Bytea, func() State { return &stringAgg{kind: value.Bytea} })
 	add("array_agg", kind{value.Array}, value.Array, func() State { return new(arrayAgg) })
-	add("array_agg", kind{value.Null}, text, func() State { return new(legacyArrayAgg) })
-	all["array_agg"][1].legacy = true
 	for name, s := range varianceFunctions {
 		for _, k := range (kind{value.Int2, value.Int4, value.Int8, value.Numeric}) {
 			add(name, kind{k}, value.Numeric, func() State { return &exactVariance{varianceKind: s} })

@@ -31,7 +31,7 @@ func addASCIIVariants(all map[string][]*Scalar) {
 	}
 	for name := range names {
 		for _, f := range all[name] {
-			if f.slowCall == nil || f.Former { // a substring by position
+			if f.slowCall == nil { // a substring by position
 				continue
 			}
 			variant := *f

@@ -36,10 +36,6 @@ var jsonBuilders = []Scalar{
 	{Name: RowAsJSON, Args: kind{value.Null}, More: true, Result: value.JSON, Nulls: true, call: func(a args) (value.Value, error) { return jsonObject(a, ",", ":") }},
 	{Name: "json_build_object", Args: kind{value.Null}, More: true, Result: value.JSON, Nulls: true, call: buildJSONObject},
 	{Name: "json_build_object", Result: value.JSON, call: buildJSONObject},
-	{Name: "json_build_object", Args: kind{value.Null}, More: true, Result: text, Nulls: true, Former: true, call: func(a args) (value.Value, error) {
-		v, err := buildJSONObject(a)
-		return value.NewText(v.Text()), err
-	}},
 	{Name: "jsonb_build_object", Args: kind{value.Null}, More: true, Result: value.JSONB, Nulls: true, call: buildJSONBObject},
 	{Name: "jsonb_build_object", Result: value.JSONB, call: buildJSONBObject},
 	{Name: "json_build_array", Args: kind{value.Null}, More: true, Result: value.JSON, Nulls: true, call: buildJSONArray},
@@ -171,10 +167,8 @@ func buildJSONBArray(a args) (value.Value, error) {
 // pairsOfTexts returns alternating keys and values: from one array that has both, or from an array of keys and one of
 // values.
 func pairsOfTexts(a args) (args, error) {
-	keys, err := ElementsOf(a[0])
+	keys := a[0].Elements()
 	switch {
-	case err != nil:
-		return nil, err
 	case slices.ContainsFunc(a, func(v value.Value) bool { return v.Kind() == value.Array && len(v.Dimensions()) > 3-len(a) }):
 		return nil, sqlstate.New(arraySubscript, "wrong number of array subscripts")
 	case a[0].Kind() == value.Array && len(a[0].Dimensions()) == 2 && len(keys) != 2*a[0].Dimensions()[0].Length:
@@ -184,10 +178,7 @@ func pairsOfTexts(a args) (args, error) {
 	case len(a) == 1:
 		return keys, checkKeysNotNull(keys)
 	}
-	values, err := ElementsOf(a[1])
-	if err != nil {
-		return nil, err
-	}
+	values := a[1].Elements()
 	if len(keys) != len(values) {
 		return nil, sqlstate.New(arraySubscript, "mismatched array dimensions")
 	}

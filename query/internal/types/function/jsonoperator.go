@@ -13,16 +13,16 @@ import (
 const texts = value.Array
 
 // elementTexts returns the elements of an array of texts. If one is null, it returns those before it, and false.
-func elementTexts(list value.Value) ([]string, bool, error) {
-	items, err := ElementsOf(list)
+func elementTexts(list value.Value) ([]string, bool) {
+	items := list.Elements()
 	all := make([]string, len(items))
 	for i, v := range items {
 		if v.IsNull() {
-			return all[:i], false, err
+			return all[:i], false
 		}
 		all[i] = v.Text()
 	}
-	return all, true, err
+	return all, true
 }
 
 var jsonOperators = []Scalar{
@@ -57,10 +57,7 @@ var jsonOperators = []Scalar{
 		return jsonbOrError(a[0].Document().WithoutElement(int(a[1].Int())))
 	}},
 	{Name: WithoutKeys, Args: kind{value.JSONB, texts}, Result: value.JSONB, call: func(a args) (value.Value, error) {
-		keys, _, err := nonNullTexts(a[1])
-		if err != nil {
-			return value.Value{}, err
-		}
+		keys := nonNullTexts(a[1])
 		return jsonbOrError(a[0].Document().Without(keys...))
 	}},
 	{Name: WithMember, Args: kind{value.JSONB, value.JSONB, text}, More: true, Result: value.JSONB, Nulls: true, call: withMember},
@@ -102,8 +99,8 @@ func jsonbOrError(d jsonb.Doc, err error) (value.Value, error) {
 
 // jsonbAtPath returns the part of the jsonb a[0] at the path a[1], and false if there is none or the path has a null.
 func jsonbAtPath(a args) (jsonb.Doc, bool) {
-	path, ok, err := elementTexts(a[1])
-	if err != nil || !ok {
+	path, ok := elementTexts(a[1])
+	if !ok {
 		return "", false
 	}
 	return a[0].Document().Path(path)
@@ -111,9 +108,9 @@ func jsonbAtPath(a args) (jsonb.Doc, bool) {
 
 // jsonAtPath returns the part of the json a[0] at the path a[1], and false if there is none.
 func jsonAtPath(ctx context.Context, a args) (t jsonb.Text, ok bool, err error) {
-	path, ok, err := elementTexts(a[1])
-	if err != nil || !ok {
-		return "", false, err
+	path, ok := elementTexts(a[1])
+	if !ok {
+		return "", false, nil
 	}
 	return jsonPart(ctx, a[0], path)
 }
@@ -124,23 +121,19 @@ func jsonPart(ctx context.Context, document value.Value, path []string) (jsonb.T
 	return jsonb.Text(document.Text()).Path(&p, path)
 }
 
-// nonNullTexts returns the elements of an array of texts that are not null, and the number of all elements.
-func nonNullTexts(list value.Value) (all []string, n int, err error) {
-	items, err := ElementsOf(list)
-	for _, v := range items {
+// nonNullTexts returns the elements of an array of texts that are not null.
+func nonNullTexts(list value.Value) (all []string) {
+	for _, v := range list.Elements() {
 		if !v.IsNull() {
 			all = append(all, v.Text())
 		}
 	}
-	return all, len(items), err
+	return all
 }
 
 // hasKeys implements ?| and ?&, which ignore nulls.
 func hasKeys(ctx context.Context, a args, all bool) (value.Value, error) {
-	keys, _, err := nonNullTexts(a[1])
-	if err != nil {
-		return value.Value{}, err
-	}
+	keys := nonNullTexts(a[1])
 	p := interrupt.NewPoller(ctx)
 	for _, k := range keys {
 		p.Spend(a[0].Document().Len())
@@ -154,12 +147,9 @@ func hasKeys(ctx context.Context, a args, all bool) (value.Value, error) {
 // editPath returns d with an edit, such as a deletion, applied at path, an array of texts. v is the new value, if the
 // edit has one.
 func editPath(d jsonb.Doc, path value.Value, edit jsonb.Edit, v jsonb.Node) (value.Value, error) {
-	steps, ok, err := elementTexts(path)
-	if err == nil && !ok {
+	steps, ok := elementTexts(path)
+	if !ok {
 		return jsonbOrError(d, checkPathToNull(d, steps, edit, v))
-	}
-	if err != nil {
-		return value.Value{}, err
 	}
 	return jsonbOrError(d.Edit(steps, edit, v))
 }

@@ -2,6 +2,7 @@ package function
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -30,8 +31,6 @@ type Scalar struct {
 	Volatile bool
 	// Stable says that PostgreSQL does not promise the same result in a later statement, so no index can store it.
 	Stable bool
-	// Former says that only fragments of nodes with an older version call the function.
-	Former bool
 	// Session says that the session computes the function, on its own node: see exec.Input. Unless it is Volatile, it only reads
 	// the state of the session and the snapshot of the statement.
 	Session bool
@@ -109,12 +108,7 @@ func Scalars(name string) []*Scalar { return callableScalars[name] }
 
 // callableScalars has the functions that statements can call.
 var callableScalars = func() map[string][]*Scalar {
-	all := make(map[string][]*Scalar, len(scalars))
-	for name, list := range scalars {
-		if list = slices.DeleteFunc(slices.Clone(list), func(f *Scalar) bool { return f.Former }); len(list) > 0 {
-			all[name] = list
-		}
-	}
+	all := maps.Clone(scalars)
 	for symbol, name := range operatorAliases {
 		all[symbol] = slices.Concat(all[symbol], all[name])
 	}
@@ -123,7 +117,7 @@ var callableScalars = func() map[string][]*Scalar {
 
 var scalars = func() map[string][]*Scalar {
 	all := map[string][]*Scalar{}
-	for _, list := range [][]Scalar{mathFunctions, moreMathFunctions, textFunctions, stringFunctions, timeFunctions, zoneFunctions, numberFormatFunctions, bitFunctions, arrayFunctions, anyAllComparisons, legacyArrayFunctions, regexpFunctions, volatileFunctions, sampleFunctions, sequenceFunctions, advisoryFunctions, sessionTableFunctions, jsonFunctions, byteFunctions, degreeFunctions, fromCharFunctions, makeTimeFunctions, jsonOperators, jsonOperatorFunctions, jsonBuilders, jsonAccessors, jsonPathFunctions, networkFunctions, bitStringFunctions, textSearchFunctions, cryptoFunctions, createdTypeFunctions, recordFunctions, orderedSetFunctions, unicodeFunctions, sendFunctions, lexemeFunctions,
+	for _, list := range [][]Scalar{mathFunctions, moreMathFunctions, textFunctions, stringFunctions, timeFunctions, zoneFunctions, numberFormatFunctions, bitFunctions, arrayFunctions, anyAllComparisons, regexpFunctions, volatileFunctions, sampleFunctions, sequenceFunctions, advisoryFunctions, sessionTableFunctions, jsonFunctions, byteFunctions, degreeFunctions, fromCharFunctions, makeTimeFunctions, jsonOperators, jsonOperatorFunctions, jsonBuilders, jsonAccessors, jsonPathFunctions, networkFunctions, bitStringFunctions, textSearchFunctions, cryptoFunctions, createdTypeFunctions, recordFunctions, orderedSetFunctions, unicodeFunctions, sendFunctions, lexemeFunctions,
 		macFunctions, moneyFunctions(), pointFunctions, timeTZFunctions(), operatorImplementations(), extensionFunctions(), rangeFunctions(),
 	} {
 		for i := range list {

@@ -52,7 +52,7 @@ func wireOrder[F any](all map[string][]*F, wire func(*F) string) map[string][]*F
 		for _, signature := range released.Lines(prefix) {
 			i := slices.IndexFunc(rest, func(f *F) bool { return f != nil && wire(f) == prefix+signature })
 			if i < 0 {
-				places[name] = append(places[name], nil) // a removed overload, which TestWireFormat forbids
+				places[name] = append(places[name], nil) // a removed overload
 				continue
 			}
 			places[name] = append(places[name], rest[i])
