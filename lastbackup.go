@@ -16,7 +16,7 @@ import (
 // next one would never find its data unchanged.
 const lastBackupName = "last-backup"
 
-// serviceLastBackup exchanges the results of LastBackup, and both nodes keep the later one. Releases up to 0.4.0 refuse the request.
+// serviceLastBackup exchanges the results of LastBackup, and both nodes keep the later one.
 const serviceLastBackup = "phantomdb.lastbackup"
 
 // lastBackupTimeout is how long a node that hangs can delay the end of a backup.

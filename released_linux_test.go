@@ -26,6 +26,7 @@ import (
 	"github.com/phantomdb/phantomdb/query/backup"
 	"github.com/phantomdb/phantomdb/testdata/released/script"
 	"github.com/phantomdb/phantomdb/txn"
+	"github.com/phantomdb/phantomdb/txn/mvcc"
 	"github.com/phantomdb/phantomdb/txn/saga"
 )
 
@@ -178,12 +179,14 @@ func TestDataOfReleases(t *testing.T) {
 		for _, total := range []int{1, 3} {
 			t.Run(fmt.Sprintf("release=%s/nodes=%d", r.version, total), func(t *testing.T) {
 				t.Parallel()
-				n := r.unpackCluster(t, vfs.Default, t.TempDir(), total, total).start(t)[total-1]
-				finishSaga(t, n)
-				if n.Cluster().Format() < meta.Format {
-					r.raiseFormat(t, n)
+				// In sequence: a node refuses to start while another copy of it runs at its stored address.
+				t.Run("open", func(t *testing.T) { r.testOpen(t, total) })
+				if r.format < meta.MinFormat {
+					t.Run("crash", func(t *testing.T) { r.testCrashDuringMigration(t, total) })
 				}
-				r.requireAnswers(t, n)
+				if r.format < meta.MinFormat && total == 3 {
+					t.Run("lost node", r.testMigrationWithLostNode)
+				}
 			})
 		}
 		if r.version == "0.1.0" { // it has no backups
@@ -206,52 +209,43 @@ func TestDataOfReleases(t *testing.T) {
 	}
 }
 
-// The cluster of a release migrates without a lost node. The node comes back later, and is then needed for the majority.
-func TestMigrationOfReleasesWithLostNode(t *testing.T) {
-	t.Parallel()
-	for _, r := range readReleases(t) {
-		if r.format >= meta.MinFormat {
-			continue
-		}
-		t.Run("release="+r.version, func(t *testing.T) {
-			c := r.unpackCluster(t, vfs.NewMem(), "/", 3, 4)
-			nodes := c.start(t, 2, 3)
-			finishSaga(t, nodes[0])
-			require.NoError(t, nodes[0].Close())
-			r.requireAnswers(t, c.start(t, 1)[0])
-		})
+func (r release) testOpen(t *testing.T, total int) {
+	n := r.unpackCluster(t, vfs.Default, t.TempDir(), total, total).start(t)[total-1]
+	finishSaga(t, n)
+	if n.Cluster().Format() < meta.Format {
+		r.raiseFormat(t, n)
 	}
+	r.requireAnswers(t, n)
+	requireReplicatedSizes(t, n)
 }
 
-// The power fails on all nodes during the migration of a release, after each of its steps. The data is whole after the next start.
-// TestMigrationSurvivesCrashes in package cluster has a crash before each write.
-func TestMigrationOfReleasesAfterCrash(t *testing.T) {
-	t.Parallel()
-	for _, r := range readReleases(t) {
-		if r.format >= meta.MinFormat {
-			continue
+// testMigrationWithLostNode migrates the cluster at new addresses, and without node 1. That node comes back when it is needed for the majority.
+func (r release) testMigrationWithLostNode(t *testing.T) {
+	c := r.unpackCluster(t, vfs.NewMem(), "/", 3, 4)
+	nodes := c.start(t, 2, 3)
+	finishSaga(t, nodes[0])
+	require.NoError(t, nodes[0].Close())
+	r.requireAnswers(t, c.start(t, 1)[0])
+}
+
+// testCrashDuringMigration lets the power fail on all nodes after each step of the migration that changes a file. Each crash interrupts the
+// start after the one before. TestMigrationSurvivesCrashes in package cluster has a crash before each write.
+func (r release) testCrashDuringMigration(t *testing.T, total int) {
+	disk := vfs.NewCrashableMem()
+	c := r.unpackCluster(t, disk, "/", total, total)
+	for _, message := range []string{"cluster: migrated the data directory", "cluster: migrated the cluster"} {
+		crash := &crashAtMessage{message: message, disk: disk}
+		c.fs, c.logger = disk, slog.New(crash)
+		for _, n := range c.start(t) {
+			require.NoError(t, n.Close())
 		}
-		for _, total := range []int{1, 3} {
-			t.Run(fmt.Sprintf("release=%s/nodes=%d", r.version, total), func(t *testing.T) {
-				disk := vfs.NewCrashableMem()
-				c := r.unpackCluster(t, disk, "/", total, 4+total)
-				// Each crash interrupts the start from the one before.
-				for _, message := range []string{"cluster: migrated the data directory", "cluster: migrated the cluster"} {
-					crash := &crashAtMessage{message: message, disk: disk}
-					c.fs, c.logger = disk, slog.New(crash)
-					for _, n := range c.start(t) {
-						require.NoError(t, n.Close())
-					}
-					require.NotNil(t, crash.survived, message)
-					disk = crash.survived
-				}
-				c.fs, c.logger = disk, nil
-				n := c.start(t)[total-1]
-				finishSaga(t, n)
-				r.requireAnswers(t, n)
-			})
-		}
+		require.NotNil(t, crash.survived, message)
+		disk = crash.survived
 	}
+	c.fs, c.logger = disk, nil
+	n := c.start(t)[total-1]
+	finishSaga(t, n)
+	r.requireAnswers(t, n)
 }
 
 // A crashAtMessage is a slog.Handler that keeps what a disk has synced when a message is first logged.
@@ -271,6 +265,19 @@ func (c *crashAtMessage) Handle(_ context.Context, r slog.Record) error {
 		c.once.Do(func() { c.survived = c.disk.CrashClone(vfs.CrashCloneCfg{}) })
 	}
 	return nil
+}
+
+// requireReplicatedSizes requires that the size of each shard becomes replicated state, which it is not before format 6.
+func requireReplicatedSizes(t *testing.T, n *phantomdb.Node) {
+	t.Helper()
+	require.EventuallyWithT(t, func(c *assert.CollectT) {
+		state, _ := n.Cluster().View()
+		for _, shard := range state.In(meta.Span{}) {
+			if r, err := n.Cluster().Replica(shard.ID); err == nil {
+				assert.True(c, r.Store().(*mvcc.Store).IsSizeReplicated(), "shard %d", shard.ID)
+			}
+		}
+	}, time.Minute, 10*time.Millisecond)
 }
 
 // raiseFormat raises the format, and requires that this changes neither the release's data nor a table that this version

@@ -32,8 +32,6 @@ func (n *Node) CallSpanAsync(service string, span meta.Span, body []byte, done f
 	switch to := n.chooseTarget(route, 0); {
 	case to == n.id.Node:
 		n.serveAsync(to, service, route.Shard, span, body, done)
-	case n.view.state.Load().Format < meta.FormatPiggyback:
-		n.callInBackground(service, span, body, done)
 	default:
 		n.carrier.Start(to, service, encodeRequest(route.Shard, span, body), func(b []byte) {
 			if b == nil {

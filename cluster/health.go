@@ -10,7 +10,7 @@ import (
 	"github.com/phantomdb/phantomdb/consensus"
 )
 
-// A Health is what a node knows to be wrong with itself, although it answers. Releases up to 0.3.0 report none.
+// A Health is what a node knows to be wrong with itself, although it answers.
 type Health struct {
 	// Problems are phrases that follow "node 1: ", such as "its certificate expires in 3 days".
 	Problems []string `json:"problems,omitempty"`

@@ -16,7 +16,7 @@ const serviceHeartbeat = "cluster.beat"
 // The versions of a heartbeat. A reply always has the first.
 const (
 	heartbeatVersion = 1
-	versionWithPause = 2 // needs meta.FormatHeartbeatPauses
+	versionWithPause = 2
 )
 
 // A heartbeat is the message that each node sends to the leader of the meta group in every

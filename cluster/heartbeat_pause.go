@@ -26,7 +26,7 @@ const heartbeatsPerInterval = 2
 // is declared dead, and two into a load window.
 func (n *Node) heartbeatPause(s *meta.State) time.Duration {
 	nodes := s.NodeCount()
-	if nodes <= maxNodesMonitoringAll || s.Format < meta.FormatHeartbeatPauses {
+	if nodes <= maxNodesMonitoringAll {
 		return 0
 	}
 	period := min(n.o.Interval*time.Duration(nodes)/heartbeatsPerInterval, n.o.DeadAfter/8, n.o.LoadWindow/2)

@@ -20,10 +20,10 @@ import (
 const pausingInterval = 500 * time.Millisecond
 
 // pausingCluster returns an idle cluster whose options permit long pauses. Node 1 leads the meta group.
-func pausingCluster(t *testing.T, nodes int, format uint64) *cluster.Local {
+func pausingCluster(t *testing.T, nodes int) *cluster.Local {
 	t.Helper()
 	l := newNumberedCluster(t, nodes, func(_ int, o *cluster.Options) {
-		o.Interval, o.DeadAfter, o.LoadWindow, o.Format = pausingInterval, time.Minute, time.Minute, format
+		o.Interval, o.DeadAfter, o.LoadWindow = pausingInterval, time.Minute, time.Minute
 		o.Consensus = func(c *consensus.Options) {
 			c.TickInterval, c.LeaseDuration = 100*time.Millisecond, 400*time.Millisecond
 		}
@@ -55,18 +55,17 @@ func callsDuring(l *cluster.Local, fn func(), services ...string) int {
 	return slices.Max(calls)
 }
 
-// No idle node of 50 serves more calls than the busiest of six. Before the format is raised, all send their heartbeats as earlier releases expect.
+// No idle node of 50 serves more calls than the busiest of six.
 func TestIdleCallsDoNotGrowWithTheCluster(t *testing.T) {
 	t.Parallel()
 	span := time.Duration(slowtest.Rounds(1, 5)) * time.Minute
-	busiest := func(nodes int, format uint64) (calls int) {
+	busiest := func(nodes int) (calls int) {
 		synctest.Test(t, func(t *testing.T) {
-			calls = callsDuring(pausingCluster(t, nodes, format), func() { time.Sleep(span) })
+			calls = callsDuring(pausingCluster(t, nodes), func() { time.Sleep(span) })
 		})
 		return calls
 	}
-	require.LessOrEqual(t, busiest(50, meta.Format), busiest(6, meta.Format))
-	require.GreaterOrEqual(t, busiest(12, meta.FormatHeartbeatPauses-1), 11*int(span/pausingInterval))
+	require.LessOrEqual(t, busiest(50), busiest(6))
 }
 
 // nodesOutsideMetaGroup returns the nodes without a replica of the meta group.
@@ -104,7 +103,7 @@ func TestFailureDuringPause(t *testing.T) {
 	const period = 3 * time.Second
 	timeToSuspect := func(hasPeers bool) (took time.Duration) {
 		synctest.Test(t, func(t *testing.T) {
-			l := pausingCluster(t, 12, meta.Format)
+			l := pausingCluster(t, 12)
 			others := nodesOutsideMetaGroup(l)
 			if hasPeers {
 				on := []consensus.NodeID{others[0].ID(), others[1].ID(), others[2].ID()}
@@ -134,7 +133,7 @@ func TestFailureDuringPause(t *testing.T) {
 // A new leader of the meta group has not heard of the pauses. It probes no node for them.
 func TestNewLeaderExpectsPauses(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		l := pausingCluster(t, 12, meta.Format)
+		l := pausingCluster(t, 12)
 		require.Zero(t, callsDuring(l, func() {
 			awaitPause(t, nodesOutsideMetaGroup(l)[0])
 			moveMetaLeaderAway(t, l)
@@ -145,7 +144,7 @@ func TestNewLeaderExpectsPauses(t *testing.T) {
 
 func TestViewIsConfirmedOnDemand(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		l := pausingCluster(t, 12, meta.Format)
+		l := pausingCluster(t, 12)
 		n := nodesOutsideMetaGroup(l)[0]
 		ageAfterConfirmation := func() time.Duration {
 			n.ConfirmView(within(t, time.Second), 100*time.Millisecond)
@@ -174,7 +173,7 @@ func TestLongWatchEndsWithItsLink(t *testing.T) {
 	t.Parallel()
 	for name, confirms := range map[string]bool{"idle": false, "after a confirmation has given up": true} {
 		virtualtime.Run(t, name, func(t *testing.T) {
-			l := pausingCluster(t, 12, meta.Format)
+			l := pausingCluster(t, 12)
 			n := nodesOutsideMetaGroup(l)[0]
 			learnOfShard := func(request uint64, span meta.Span) {
 				created, err := l.Node(1).Propose(within(t, time.Minute), &meta.Create{Request: request, Span: span, Want: 1, Nodes: []consensus.NodeID{1}})

@@ -22,7 +22,7 @@ type loadReport struct {
 type reportedLoad struct {
 	Shard meta.ShardID
 	Leads bool `json:",omitempty"`
-	// NotServing is why the leader cannot serve. The releases 0.1.0 and 0.2.0 never set it.
+	// NotServing is why the leader cannot serve.
 	NotServing string `json:",omitempty"`
 	// Stopped is the replica's id if it stopped after an error.
 	Stopped consensus.ReplicaID `json:",omitempty"`

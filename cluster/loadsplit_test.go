@@ -145,20 +145,6 @@ func TestHarmfulSplitIsUndone(t *testing.T) {
 	})
 }
 
-// The releases could neither answer requests for samples nor replay the journal.
-func TestSplitByLoadWaitsForFormat3(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		c := newSplittingCluster(t, 3, func(o *cluster.Options) { o.Format = 2 })
-		time.Sleep(8 * splitWindow)
-		require.Len(t, dataShards(c.Node(1)), 1)
-		for _, n := range c.Nodes() {
-			require.Nil(t, n.SampleTransaction(), "node %d was asked for a sample", n.ID())
-		}
-		require.NoError(t, c.Node(1).Raise(within(t, time.Minute), 3))
-		awaitDecision(t, c.Node(1), "split shard 2 into")
-	})
-}
-
 // After a split, the loads of both parts are right within a window. An average that still had the load of the whole
 // shard would make the rebalancer move the wrong ones.
 func TestLoadOfASplitShardIsMeasuredAnew(t *testing.T) {

@@ -27,7 +27,7 @@ type protectingStore interface{ OldestProtection() uint64 }
 // mergeSmall merges small, cold neighbours, for at most a window: then the observation is outdated.
 func (s *loadSplitter) mergeSmall(state *meta.State, o *loadsplit.Observation) error {
 	rules, ok := s.rules.(mergeRules)
-	if !ok || state.Format < meta.FormatPinnedShards || rules.ShardBytes() == 0 {
+	if !ok || rules.ShardBytes() == 0 {
 		return nil
 	}
 	pairs := slices.DeleteFunc(s.small.Step(s.options, s.journal, o, rules.ShardBytes()), func(p loadsplit.Pair) bool {

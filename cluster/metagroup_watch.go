@@ -28,7 +28,7 @@ const (
 	bystanderDelay = 200 * time.Millisecond
 )
 
-// longWatch follows the index in a request that may wait for longWatchTimeout. It needs meta.FormatHeartbeatPauses.
+// longWatch follows the index in a request that may wait for longWatchTimeout.
 const longWatch = 1
 
 // followMetaGroup keeps the node's view up to date, from the local replica of the meta group or

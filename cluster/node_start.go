@@ -205,7 +205,7 @@ func (n *Node) startHost() (err error) {
 	o.MinEpoch = n.lost.Epoch + 1
 	o.Machine, o.Events, o.Format = n.newStateMachine, n.handleHostEvent, meta.Format
 	o.Frames, o.Admit = &n.logMarks, n.checkFolderIsCurrent
-	o.HealthChecks = func() bool { return n.view.state.Load().Format >= meta.FormatHealthChecks }
+	o.HealthChecks = true
 	n.host, err = consensus.New(o)
 	if errors.Is(err, meta.ErrEpoch) || errors.Is(err, meta.ErrRemoved) {
 		return err // of checkFolderIsCurrent, which names the node

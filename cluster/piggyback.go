@@ -7,7 +7,7 @@ import (
 )
 
 // Requests to shards and their replies carry the calls of package piggyback. A request that does so goes to a service of its own,
-// and a reply has a flag in its last byte. Only a cluster with meta.FormatPiggyback queues such calls.
+// and a reply has a flag in its last byte.
 const (
 	loadedService = "loaded."
 	replyIsLoaded = 0x80

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -133,9 +132,6 @@ func (n *Node) serveLatestState(ctx context.Context, _ consensus.NodeID, _ []byt
 // new node.
 func (n *Node) previousNodeID(ctx context.Context, tr transport.Transport, member consensus.NodeID, address string) (consensus.NodeID, error) {
 	b, err := tr.Call(ctx, member, serviceLatestState, nil)
-	if errors.Is(err, transport.ErrNoService) { // a member of 0.2.0 or earlier
-		b, err = tr.Call(ctx, member, serviceWatch, binary.AppendUvarint(nil, 0))
-	}
 	if err != nil {
 		return 0, err
 	}
@@ -144,7 +140,7 @@ func (n *Node) previousNodeID(ctx context.Context, tr transport.Transport, membe
 		return 0, err
 	}
 	s, err := new(meta.State).Follow(d)
-	if err != nil || s.Format < meta.RequiredFormat(new(meta.Rejoin)) {
+	if err != nil {
 		return 0, err
 	}
 	var candidates []*meta.Node

@@ -290,45 +290,6 @@ func TestJoinAtAddressOfRemovedNode(t *testing.T) {
 	})
 }
 
-// A node rejoins through a member that has missed the upgrade of the format, which a rejoin needs.
-func TestRejoinThroughOutdatedMember(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		var wire staleWire
-		var folder *replaceableFolder // of the last node
-		l := newCluster(t, 1, func(o *cluster.LocalOptions) {
-			o.FS = func(int) (vfs.FS, string) {
-				folder = &replaceableFolder{vfs.NewMem()}
-				return folder, "node"
-			}
-			o.Node = func(i int, o *cluster.Options) {
-				withCertificateID(i, o)
-				if o.Format = 1; wire.state != nil {
-					wire.Wire, o.Wire = slowWire{o.Wire}, &wire
-				}
-			}
-		})
-		ctx := within(t, time.Minute)
-		for range 2 { // at this format ids must come in order
-			require.NoError(t, l.Add(ctx))
-		}
-		await(t, l, "all nodes", allLive(3))
-		await(t, l, "all replicas", isStable)
-		wire.state, _ = l.Node(1).View()
-		require.NoError(t, l.Node(1).Raise(ctx, 2))
-		l.Crash(3)
-		folder.FS = vfs.NewMem()
-		require.NoError(t, l.Start(ctx, 3))
-	})
-}
-
-// A slowWire takes longer to open than a node waits for the failure detector.
-type slowWire struct{ cluster.Wire }
-
-func (w slowWire) Open(id uint64, node consensus.NodeID, resolve func(consensus.NodeID) (string, error)) (transport.Transport, string, error) {
-	time.Sleep(3500 * time.Millisecond) // above maxDetectionTime
-	return w.Wire.Open(id, node, resolve)
-}
-
 // A node that has rejoined does not wait for a replica that it cannot get.
 func TestCatchUpIgnoresShardsOfOtherDomains(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
@@ -347,27 +308,4 @@ func TestCatchUpIgnoresShardsOfOtherDomains(t *testing.T) {
 		require.NoError(t, l.Start(ctx, 3))
 		require.NoError(t, l.Node(3).CatchUp(ctx))
 	})
-}
-
-// Members of 0.2.0 lack the service for the latest state. Nodes join and rejoin through them all the same.
-func TestJoinThroughMemberWithoutStateService(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		l, slots, _ := newClusterWithFolders(t, func(i int, o *cluster.Options) {
-			withCertificateID(i, o)
-			o.Wire = wrappingWire{o.Wire, func(tr transport.Transport) transport.Transport { return withoutStateService{tr} }}
-		})
-		l.Crash(3)
-		slots[2].FS = vfs.NewMem()
-		ctx := within(t, time.Minute)
-		require.NoError(t, l.Start(ctx, 3))
-		require.NoError(t, l.Node(3).CatchUp(ctx))
-	})
-}
-
-type withoutStateService struct{ transport.Transport }
-
-func (tr withoutStateService) Handle(service string, h transport.Handler) {
-	if service != "cluster.state" {
-		tr.Transport.Handle(service, h)
-	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -62,32 +61,5 @@ func TestCallsAtStoppedNode(t *testing.T) {
 			require.ErrorIs(t, err, consensus.ErrClosed)
 			require.NotErrorIs(t, err, context.Canceled)
 		}
-	})
-}
-
-// A request succeeds although a leader of an old release reports its stop as a failure, or stays without a lease.
-func TestLeaderOfOldRelease(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		var stopping atomic.Int32
-		var leaseless atomic.Uint64
-		l := newNumberedCluster(t, 3, func(i int, o *cluster.Options) {
-			o.Profile.Formats = meta.Range{Min: 1, Max: 2}
-			o.Services["old"] = func(context.Context, *cluster.Request) ([]byte, error) {
-				switch {
-				case stopping.Add(-1) >= 0:
-					return nil, errors.New("txn: participant: closed")
-				case leaseless.Load() == uint64(i):
-					return nil, fmt.Errorf("txn: shard 2: no lease: %w", consensus.ErrRejected)
-				}
-				return nil, nil
-			}
-		})
-		leader, other := leaderAndFollower(t, l)
-		stopping.Store(2)
-		_, err := other.Call(within(t, time.Second), "old", "k", nil)
-		require.NoError(t, err)
-		leaseless.Store(uint64(leader.ID()))
-		_, err = other.Call(within(t, 5*time.Second), "old", "k", nil)
-		require.NoError(t, err)
 	})
 }

@@ -14,7 +14,7 @@ const defaultReplicas = 3
 const maxResizesPerRound = 16
 
 // SetReplicas sets the number of replicas of all shards, also of later ones, to 3 or 5. Existing shards follow in the background, once
-// there are enough nodes. It needs format 4.
+// there are enough nodes.
 func (n *Node) SetReplicas(ctx context.Context, replicas int) error {
 	_, err := n.Propose(ctx, &meta.SetReplicas{Replicas: replicas})
 	return err

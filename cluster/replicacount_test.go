@@ -51,8 +51,3 @@ func TestFiveReplicasSurviveTwoFailures(t *testing.T) {
 		await(t, l, "three replicas", hasReplicas(3))
 	})
 }
-
-func TestReplicasNeedFormat(t *testing.T) {
-	l := newCluster(t, 1, func(o *cluster.LocalOptions) { o.Node = func(_ int, o *cluster.Options) { o.Format = 3 } })
-	require.ErrorIs(t, l.Node(1).SetReplicas(within(t, time.Minute), 5), meta.ErrFormat)
-}

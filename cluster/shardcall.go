@@ -30,7 +30,7 @@ func (n *Node) Call(ctx context.Context, service, key string, body []byte) ([]by
 func (n *Node) CallSpan(ctx context.Context, service string, span meta.Span, body []byte) ([]byte, error) {
 	var last error
 	var asked consensus.NodeID // the node of the last attempt
-	waited, replaceAt := time.Duration(0), maxLeaselessWait
+	var waited time.Duration
 	for i, delay := 0, time.Millisecond; ; i++ {
 		route, ok := n.Locate(span.Start)
 		switch {
@@ -68,10 +68,6 @@ func (n *Node) CallSpan(ctx context.Context, service string, span meta.Span, bod
 				}
 			default:
 				n.routeCache.setLeader(route.Shard, 0)
-				if waited >= replaceAt && n.isLeaselessOldLeader(to, r.err) {
-					n.replaceLeader(ctx, route, to)
-					replaceAt = waited + maxLeaselessWait
-				}
 			}
 		}
 		if ok && n.ctx.Err() == nil && ctx.Err() == nil {
@@ -164,8 +160,6 @@ func (n *Node) callShardAt(ctx context.Context, to consensus.NodeID, service str
 		case err != nil:
 		case r.outcome != outcomeFailed:
 			return r
-		case isOldRejection(r.err):
-			return requestReply{outcome: outcomeRejected, err: r.err}
 		default:
 			return requestReply{outcome: outcomeFailed, err: n.restoreFailure(r.err)}
 		}

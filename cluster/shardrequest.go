@@ -34,7 +34,7 @@ type shardRequest struct {
 	BeforeSplit bool `json:",omitempty"`
 	// CheckSize asks any replica whether the shard is small enough for a merge. Flush includes that.
 	CheckSize bool `json:"Weigh,omitempty"`
-	// FindMiddle asks the leader for the key that halves the shard. It needs format 3.
+	// FindMiddle asks the leader for the key that halves the shard.
 	FindMiddle bool `json:",omitempty"`
 }
 
@@ -50,7 +50,7 @@ type shardReply struct {
 	Middle []byte `json:",omitempty"`
 	// Protected is the result of protectingStore.OldestProtection at the leader.
 	Protected uint64 `json:",omitempty"`
-	// Slow is the node that answers StatusOnly, if its Health calls it slow. Releases up to 0.5.0 never set it.
+	// Slow is the node that answers StatusOnly, if its Health calls it slow.
 	Slow consensus.NodeID `json:",omitempty"`
 }
 

@@ -71,7 +71,7 @@ func newServedRequest(isMetered bool) (*servedRequest, *Meter) {
 
 // serveRequest runs a handler if this node leads the shard and the shard contains the span. With isMetered its answer has its cost.
 func (n *Node) serveRequest(ctx context.Context, h Handler, isMetered bool, from consensus.NodeID, id meta.ShardID, span meta.Span, body []byte) requestReply {
-	q, meter := newServedRequest(isMetered && n.view.state.Load().Format >= meta.FormatCosts)
+	q, meter := newServedRequest(isMetered)
 	r := &q.replica
 	if err := n.initReplica(id, r); err != nil {
 		return requestReply{outcome: outcomeNotLeader}

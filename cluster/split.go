@@ -13,7 +13,7 @@ import (
 // Split splits a shard at key and returns the new shard, which starts there, when it has a leader.
 // If a shard starts at key already, Split returns that one. The error is an *UnavailableError
 // if the shard or the meta group has lost its majority; the split may then still happen when that returns.
-// From format 5 on the boundary is pinned: it stays until Merge removes it.
+// The boundary is pinned: it stays until Merge removes it.
 func (n *Node) Split(ctx context.Context, key string) (meta.ShardID, error) {
 	return n.split(ctx, key, meta.Requested)
 }
@@ -40,7 +40,7 @@ func (n *Node) split(ctx context.Context, key, why string) (meta.ShardID, error)
 		}
 		at := sh.ID
 		// A boundary that is being merged away is made again afterwards. For one that lacks its pin, the Begin below adds that.
-		lacksPin := why == meta.Requested && s.Format >= meta.FormatPinnedShards && !sh.Pinned
+		lacksPin := why == meta.Requested && !sh.Pinned
 		exists := sh.Span.Start == key && sh.Into == 0 && !lacksPin
 		if exists {
 			if _, parentMoving := s.Move(sh.Parent); !parentMoving {

@@ -107,7 +107,7 @@ func (n *Node) createForkedReplica(child meta.ShardID, f *consensus.Fork) {
 	if !ok {
 		return // the node is no longer a member
 	}
-	if n.Format() < meta.FormatSharedSpaces || rarely("copy the data of a split") {
+	if rarely("copy the data of a split") {
 		f.View = struct{ consensus.View }{f.View} // hides the method by which it would share its data
 	}
 	for n.ctx.Err() == nil {

@@ -74,7 +74,7 @@ const serviceLastStart = "cluster.past"
 // skip a busy node whose answer would reveal a stale folder.
 const staleCheckTimeout = 3 * time.Second
 
-// lastStartRemoved is the answer of serviceLastStart to a removed node. Older versions skip it as malformed.
+// lastStartRemoved is the answer of serviceLastStart to a removed node.
 const lastStartRemoved = "removed"
 
 // serveLastStart tells a node its last epoch known here and the last known end of its log, or that
@@ -108,7 +108,7 @@ func (n *Node) checkNotRunning(ctx context.Context) error {
 }
 
 // checkFolderIsCurrent returns an error if another node knows a later epoch of this node, a later
-// end of its log, or its removal. Nodes of older versions do not support the request and are skipped.
+// end of its log, or its removal.
 func (n *Node) checkFolderIsCurrent(epoch uint64) error {
 	ctx, cancel := context.WithTimeout(n.ctx, staleCheckTimeout)
 	defer cancel()

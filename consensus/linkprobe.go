@@ -35,7 +35,7 @@ type linkProbe struct {
 // ProbeLink finds out whether large messages reach a node and come back. If not, the node becomes silent: see Silence. It does nothing
 // without Options.HealthChecks, or for a node whose heartbeats do not arrive anyway.
 func (h *Host) ProbeLink(node NodeID) {
-	if p := h.peers.find(node); p.isSupported() && h.checksHealth() {
+	if p := h.peers.find(node); p.isSupported() && h.opts.HealthChecks {
 		p.requestProbe(h.opts.Clock.Mono(), false)
 	}
 }
@@ -102,13 +102,10 @@ func (r *replica) probeOverdueFollowers(now time.Duration) {
 	})
 }
 
-// checksHealth reports whether all nodes understand probes and reports of latencies.
-func (h *Host) checksHealth() bool { return h.opts.HealthChecks != nil && h.opts.HealthChecks() }
-
 // isCutOff reports whether a node counts as unreachable, although some of its messages arrive.
 func (h *Host) isCutOff(node NodeID) bool {
 	_, _, silent := h.Silence(node)
-	return silent && h.checksHealth()
+	return silent && h.opts.HealthChecks
 }
 
 // claimsLeadership reports whether a message can get or keep its sender a leadership. A node that is cut off could not serve as a

@@ -96,7 +96,7 @@ type peerLatency struct {
 // measureLatency ends a window when that is due. It runs on every tick.
 func (h *Host) measureLatency() {
 	m, now := &h.latency, h.opts.Clock.Mono()
-	if now-m.windowBegan < latencyWindow || !h.checksHealth() {
+	if now-m.windowBegan < latencyWindow || !h.opts.HealthChecks {
 		return
 	}
 	m.windowBegan, m.roundTrips = now, m.roundTrips[:0]

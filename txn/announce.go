@@ -24,8 +24,7 @@ func (c *Client) Announce(ctx context.Context, at hlc.Timestamp) (until hlc.Time
 	return c.AnnounceSubject(ctx, "", at)
 }
 
-// AnnounceSubject is Announce with a subject, which tells the functions what has changed. In a
-// cluster of format 1 the subject must be empty.
+// AnnounceSubject is Announce with a subject, which tells the functions what has changed.
 func (c *Client) AnnounceSubject(ctx context.Context, subject string, at hlc.Timestamp) (until hlc.Timestamp, err error) {
 	return c.p.Monitor().AnnounceSubject(ctx, subject, at)
 }

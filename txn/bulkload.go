@@ -24,8 +24,8 @@ type packedRows struct {
 
 // Fill makes the transaction write rows to unused keys. The keys must ascend. Fill takes the
 // leading rows that belong to one shard, up to 4 MiB, and returns their number; the caller writes
-// the others in further transactions. It returns 0 if that would be fewer than 16 rows, if their shard is
-// unknown, or if the cluster's format is that of an earlier release.
+// the others in further transactions. It returns 0 if that would be fewer than 16 rows, or if their shard is
+// unknown.
 //
 // The transaction must write nothing else, and does not see the rows. If a key has a row, a
 // tombstone or a lock, or if there is an intent between the first and the last key, Commit writes
@@ -34,12 +34,12 @@ func (t *Tx) Fill(rows []Row) (int, error) {
 	if err := t.checkOpen("fill"); err != nil {
 		return 0, err
 	}
-	switch v, _ := t.c.n.View(); {
+	switch {
 	case t.readOnly:
 		return 0, fmt.Errorf("txn: fill in %v: %w", t.id.Key, ErrReadOnly)
 	case len(t.buffer.list) > 0 || t.buffer.fill != nil:
 		return 0, fmt.Errorf("txn: fill in %v: %w", t.id.Key, errFills)
-	case len(rows) < shortcut.GapLatches.Limit(server.GapKeys) || v.Format < meta.FormatFill || !shortcut.GapLatches.On():
+	case len(rows) < shortcut.GapLatches.Limit(server.GapKeys) || !shortcut.GapLatches.On():
 		return 0, nil
 	}
 	route, known := t.c.n.Locate(rows[0].Key)

@@ -13,8 +13,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 	"github.com/phantomdb/phantomdb/txn/hlc"
@@ -286,14 +284,6 @@ func TestFillRefuses(t *testing.T) {
 		n, err = tx(txn.TxOptions{}).Fill(large)
 		require.NoError(t, err)
 		require.Equal(t, 49, n)
-
-		old := boot(t, worldOptions{nodes: 3, shards: 1, local: cluster.LocalOptions{Node: func(_ int, o *cluster.Options) { o.Format = meta.FirstFormat }}})
-		last, err := old.client(1, txn.ClientOptions{}).Begin(ctx, txn.TxOptions{})
-		require.NoError(t, err)
-		defer last.Rollback(ctx)
-		n, err = last.Fill(rows)
-		require.NoError(t, err)
-		require.Zero(t, n, "in a cluster that earlier releases can join")
 	})
 }
 

@@ -17,8 +17,7 @@ const clearWithin = 500 * time.Millisecond
 // Clear removes all rows in [start, end) at a cost that does not depend on their number. The caller
 // knows, as of the timestamp knownAt, that no transaction with a read timestamp of dropped or above
 // uses the span. Clear returns false, and may have removed only a part, if that knowledge is too
-// old (see AwaitClears) or if transactions may still read below dropped (see Options.Retention). It
-// needs cluster format 2 or later.
+// old (see AwaitClears) or if transactions may still read below dropped (see Options.Retention).
 func (c *Client) Clear(ctx context.Context, start, end string, dropped, knownAt hlc.Timestamp) (bool, error) {
 	body := protocol.ClearRequest{Dropped: dropped, Until: knownAt.Add(clearWithin)}.Encode()
 	for at, done := start, true; ; {

@@ -197,7 +197,7 @@ func (c *Client) Level() Level { return c.o.Level }
 func (c *Client) MaxUncertainty() time.Duration { return 2 * c.p.Clock().Bound() }
 
 // Begin begins a transaction, which Commit or Rollback must end. It sends no request. It waits for the node's first
-// comparison of clocks, and fails if the clock is wrong. In a cluster of format 1, ReadCommitted becomes Serializable.
+// comparison of clocks, and fails if the clock is wrong.
 func (c *Client) Begin(ctx context.Context, o TxOptions) (*Tx, error) { return c.begin(ctx, o, 0) }
 
 // begin begins a transaction. Its age decides lock conflicts; 0 stands for a new transaction.
@@ -212,12 +212,7 @@ func (c *Client) begin(ctx context.Context, o TxOptions, age hlc.Timestamp) (*Tx
 	if t.level > ReadCommitted {
 		return nil, fmt.Errorf("txn: begin: %w: %v, expected %v, %v, %v or %v", ErrLevel, t.level, ReadCommitted, Snapshot, Serializable, Strict)
 	}
-	if t.level == ReadCommitted {
-		if c.n.Format() < meta.FormatReadCommitted {
-			t.level = Serializable
-		}
-		t.guarding = t.level == ReadCommitted
-	}
+	t.guarding = t.level == ReadCommitted
 	if t.protocol > TwoPhase {
 		return nil, fmt.Errorf("txn: begin: no such protocol: %v", t.protocol)
 	}

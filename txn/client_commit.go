@@ -201,10 +201,7 @@ func (t *Tx) commitOnce(ctx context.Context, writes []mvcc.Write, at hlc.Timesta
 		}
 		return t.commitFill(ctx, at)
 	}
-	parts, err := t.planParts(writes)
-	if err != nil {
-		return 0, fmt.Errorf("%w: %w", consensus.ErrRejected, err)
-	}
+	parts := t.planParts(writes)
 	if err := t.attachReceipt(ctx, parts); err != nil {
 		return 0, err
 	}
@@ -218,6 +215,7 @@ func (t *Tx) commitOnce(ctx context.Context, writes []mvcc.Write, at hlc.Timesta
 		return t.commitParts(ctx, parts, at)
 	}
 	w.FirstCommitterWins = t.level == Snapshot && t.reads.points.len()+len(t.reads.spans)+len(t.reads.uncommitted) > 0
+	var err error
 	if w.Spans, w.FixedTimestamp, err = t.refreshRemoteReads(ctx, writes[0].Key, len(writes), at); err != nil {
 		return 0, err
 	}
@@ -235,19 +233,17 @@ func (t *Tx) commitOnce(ctx context.Context, writes []mvcc.Write, at hlc.Timesta
 
 // planParts returns the commit's work in each shard. Large transactions write most of their keys as
 // blocks.
-func (t *Tx) planParts(writes []mvcc.Write) ([]*shardPart, error) {
-	parts, err := t.splitLargeParts(t.splitWrites(writes))
-	if len(t.buffer.streamed) == 0 && (err != nil || len(parts) == 1 || len(writes) <= protocol.MaxPartWrites || !t.supportsProvisional()) {
-		return parts, err
+func (t *Tx) planParts(writes []mvcc.Write) []*shardPart {
+	parts := splitLargeParts(t.splitWrites(writes))
+	if len(t.buffer.streamed) == 0 && (len(parts) == 1 || len(writes) <= protocol.MaxPartWrites || t.buffer.fill != nil) {
+		return parts
 	}
 	blocks, rest := t.splitBlocks(writes)
-	if parts, err = t.splitLargeParts(t.splitWrites(rest)); err != nil {
-		return nil, err
-	}
+	parts = splitLargeParts(t.splitWrites(rest))
 	for _, b := range slices.Concat(t.buffer.streamed, blocks) {
 		parts = append(parts, blockPart(b))
 	}
-	return parts, nil
+	return parts
 }
 
 // refreshRemoteReads validates the reads outside the shard of key at the timestamp at, and returns the spans

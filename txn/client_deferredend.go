@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/txn/commit"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/internal/protocol"
@@ -126,7 +125,7 @@ func (c *committer) stepDeferred(in commit.Input) {
 
 func (c *committer) sendDeferred(part int, m commit.Request) {
 	service := protocol.ServiceCommit
-	if _, isForget := m.(commit.Forget); !isForget && c.t.Format() >= meta.FormatRiders {
+	if _, isForget := m.(commit.Forget); !isForget {
 		service = protocol.ServiceRide
 	}
 	span := protocol.RequestSpan(m)

@@ -22,17 +22,16 @@ func (t *Tx) SpeculativeGetForUpdate(ctx context.Context, key string) ([]byte, b
 }
 
 // GetAndLock is GetForUpdate with the Mode, Existing, NoWait and Speculative of some options. Where these leave the key unlocked, it is
-// Get. Before format 4 it always locks.
+// Get.
 func (t *Tx) GetAndLock(ctx context.Context, key string, o LockOptions) ([]byte, bool, error) {
 	if t.readOnly {
 		return nil, false, fmt.Errorf("txn: get and lock in %v: %w", t.id.Key, ErrReadOnly)
 	}
-	o = t.supported(o)
-	mode, optional := o.mode(), t.c.p.HasAllModes()
+	mode := o.mode()
 	if !mode.Conflicts(lock.Exclusive) || mode == lock.Add {
 		return nil, false, fmt.Errorf("txn: get and lock in %v: a lock in the mode %v does not keep the value", t.id.Key, mode)
 	}
-	return t.get(ctx, key, readLock{mode: mode, early: o.Speculative, existing: o.Existing, noWait: o.NoWait && optional})
+	return t.get(ctx, key, readLock{mode: mode, early: o.Speculative, existing: o.Existing, noWait: o.NoWait})
 }
 
 // AwaitDependencies waits until every version that the transaction has read is committed. If one never will be,

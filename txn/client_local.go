@@ -108,10 +108,10 @@ func (t *Tx) isConfinedTo(shard meta.Span) bool {
 	return len(t.buffer.streamed) == 0 && len(t.locks.requested) <= fewLocks && !slices.ContainsFunc(t.locks.requested, func(key string) bool { return !shard.Contains(key) })
 }
 
-// isConfinedAt is isConfinedTo for a routed request with a key. It is false while some nodes cannot be told so.
+// isConfinedAt is isConfinedTo for a routed request with a key.
 func (t *Tx) isConfinedAt(key string) bool {
 	route, ok := t.c.n.Locate(key)
-	return ok && t.isConfinedTo(route.Span) && t.c.p.CanFence()
+	return ok && t.isConfinedTo(route.Span)
 }
 
 // keyBounds are the lowest and the highest key of a request.

@@ -88,16 +88,16 @@ func (t *Tx) MarkLocks() LockMark {
 
 // failLockRequest is abortIfRefused for a request that only waits for locks: see MarkLocks.
 func (t *Tx) failLockRequest(ctx context.Context, err error) error {
-	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Reason == Deadlock && t.hasLockMarks() && t.c.p.HasAllModes() {
+	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Reason == Deadlock && t.hasLockMarks() {
 		return t.abortedError(refusal)
 	}
 	return t.abortIfRefused(ctx, err)
 }
 
 // ReleaseLocks gives the transaction the locks that it had at a mark. At ReadCommitted it also forgets the keys that it has held since.
-// The caller must have undone the writes since the mark. Later marks become invalid. Before format 4 it does nothing.
+// The caller must have undone the writes since the mark. Later marks become invalid.
 func (t *Tx) ReleaseLocks(ctx context.Context, m LockMark) error {
-	if err := t.checkOpen("release locks"); err != nil || !t.c.p.HasAllModes() {
+	if err := t.checkOpen("release locks"); err != nil {
 		return err
 	}
 	ls, h := &t.locks, t.keepHistory()

@@ -21,9 +21,8 @@ const (
 	maxPromisedBytes = 2 << 20
 )
 
-// splitLargeParts divides the parts that exceed one command. Before meta.FormatLargeRecovery, it returns a *LimitError for a
-// part with more than maxLatches writes.
-func (t *Tx) splitLargeParts(parts []*shardPart) ([]*shardPart, error) {
+// splitLargeParts divides the parts that exceed one command.
+func splitLargeParts(parts []*shardPart) []*shardPart {
 	list := make([]*shardPart, 0, len(parts))
 	for _, s := range parts {
 		size := protocol.SizeOfAll(s.writes)
@@ -31,12 +30,9 @@ func (t *Tx) splitLargeParts(parts []*shardPart) ([]*shardPart, error) {
 			list = append(list, s)
 			continue
 		}
-		if v, _ := t.c.n.View(); len(s.writes) > maxLatches && v.Format < meta.FormatLargeRecovery {
-			return nil, &LimitError{ShardWrites, len(s.writes), maxLatches, fmt.Sprintf("%v writes %d keys of shard %d", t.id.Key, len(s.writes), s.shard)}
-		}
 		list = append(list, s.split()...)
 	}
-	return list, nil
+	return list
 }
 
 // split divides a part by its keys. The bounds of each piece extend to its next neighbour, so that

@@ -33,15 +33,7 @@ func (t *Tx) ScanPage(ctx context.Context, start, end string, limit int) (rows [
 
 // ScanWithAttachments is ScanPage that also returns attachments, which other scans skip: see mvcc.IsAttachment.
 func (t *Tx) ScanWithAttachments(ctx context.Context, start, end string, limit int) (rows []Row, next string, err error) {
-	format := t.Format()
-	if format < meta.FormatAttachments { // other nodes may have learned of an upgrade first, and written some
-		latest, err := t.c.n.Latest(ctx)
-		if err != nil {
-			return nil, "", fmt.Errorf("txn: scan [%q, %q): %w", start, end, err)
-		}
-		format = latest.Format
-	}
-	return t.scanUpTo(ctx, start, end, limit, protocol.MaxScanBytes/2, format >= meta.FormatAttachments)
+	return t.scanUpTo(ctx, start, end, limit, protocol.MaxScanBytes/2, true)
 }
 
 // scanUpTo implements Scan and ScanPage. It sends no further request once it has maxBytes of values.

@@ -35,21 +35,15 @@ type block struct {
 	lastCommand  Command       // no write has a later one
 }
 
-// supportsProvisional reports whether the transaction can write provisional versions: the cluster's format has them, and
-// the transaction does not use Fill.
-func (t *Tx) supportsProvisional() bool {
-	return t.c.n.Format() >= mvcc.FormatProvisional && t.buffer.fill == nil
-}
-
 // mayStream reports whether Stream can send the buffered writes. Sent writes cannot be rolled back
 // to a savepoint, nor hidden from a command.
 func (t *Tx) mayStream() bool {
-	return (t.history == nil || len(t.history.open) == 0) && (t.buffer.commands == nil || t.buffer.commands.pins == 0) && !t.readOnly && t.supportsProvisional()
+	return (t.history == nil || len(t.history.open) == 0) && (t.buffer.commands == nil || t.buffer.commands.pins == 0) && !t.readOnly && t.buffer.fill == nil
 }
 
 // Stream sends the buffered writes to the shards if they are large. A transaction that calls it regularly has no size
 // limit; ClientOptions.MaxBytes applies to the writes between two calls. Stream does nothing while the transaction has
-// savepoints, pinned commands or a View that stays open, or in a cluster of format 1, but it may return ErrBuffersFull. If it fails after
+// savepoints, pinned commands or a View that stays open, but it may return ErrBuffersFull. If it fails after
 // shards may have received some of the writes, the transaction ends.
 func (t *Tx) Stream(ctx context.Context) error {
 	if err := t.checkOpen("stream"); err != nil {

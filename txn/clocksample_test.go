@@ -1,17 +1,12 @@
 package txn_test
 
 import (
-	"context"
-	"fmt"
 	"slices"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness/slowtest"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
@@ -126,27 +121,4 @@ func TestDriftingMinorityIsFenced(t *testing.T) {
 			require.Equal(t, i < minority, p.CheckClock() != nil, "node %d", i+1)
 		}
 	})
-}
-
-// Nodes of 0.2.0 would take the question for their slowest peer for another one, so all clocks are read until format 3.
-func TestClockSampleNeedsFormat(t *testing.T) {
-	t.Parallel()
-	for _, format := range []uint64{2, 3} {
-		virtualtime.Run(t, fmt.Sprint("format ", format), func(t *testing.T) {
-			var asked atomic.Bool
-			o := worldOptions{nodes: 12, joined: func(_ int, o *cluster.Options) {
-				next := o.NodeServices["txn.clock"]
-				o.NodeServices["txn.clock"] = func(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
-					if len(req) > 0 && req[0] == 2 {
-						asked.Store(true)
-					}
-					return next(ctx, from, req)
-				}
-			}}
-			o.local.Node = func(_ int, o *cluster.Options) { o.Format = format }
-			boot(t, o)
-			time.Sleep(2 * time.Second)
-			require.Equal(t, format == 3, asked.Load())
-		})
-	}
 }

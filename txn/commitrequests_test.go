@@ -58,11 +58,11 @@ func (e countedEnd) Send(to transport.NodeID, class transport.Class, messages []
 }
 
 // bootCounting boots three nodes with two shards, and returns a client at a node that leads neither.
-func bootCounting(t *testing.T, format uint64, service string) (*world, *txn.Client, *callCounter) {
+func bootCounting(t *testing.T, service string) (*world, *txn.Client, *callCounter) {
 	t.Helper()
 	calls := &callCounter{service: service, far: 1}
 	o := worldOptions{nodes: 3, shards: 2}
-	o.local.Node = func(_ int, o *cluster.Options) { o.Format, o.Wire = format, countedWire{o.Wire, calls} }
+	o.local.Node = func(_ int, o *cluster.Options) { o.Wire = countedWire{o.Wire, calls} }
 	o.participant = func(_ int, o *txn.Options) { o.Programs = map[string]txn.Program{"count": countRows} }
 	w := boot(t, o)
 	low, _ := w.leader("00")
@@ -91,18 +91,16 @@ func lockAndWrite(ctx context.Context, c *txn.Client, written int, keys ...strin
 func TestCommitSparesUnlockRequests(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		format         uint64
 		keys           []string
 		written, calls int
 	}{
-		{4, []string{"00/a"}, 1, 0},
-		{3, []string{"00/a"}, 1, 1},
-		{3, []string{"00/a", "90/a"}, 2, 0},
-		{4, []string{"00/a", "00/b"}, 1, 1},
-		{4, []string{"00/a", "90/a", "90/b"}, 2, 1},
+		{[]string{"00/a"}, 1, 0},
+		{[]string{"00/a", "90/a"}, 2, 0},
+		{[]string{"00/a", "00/b"}, 1, 1},
+		{[]string{"00/a", "90/a", "90/b"}, 2, 1},
 	} {
 		virtualtime.Run(t, fmt.Sprint(c), func(t *testing.T) {
-			w, client, calls := bootCounting(t, c.format, "txn.unlock")
+			w, client, calls := bootCounting(t, "txn.unlock")
 			require.NoError(t, lockAndWrite(t.Context(), client, c.written, c.keys...))
 			time.Sleep(50 * time.Millisecond) // of virtual time, and too short for the search for orphans
 			require.EqualValues(t, c.calls, calls.Load())
@@ -116,19 +114,16 @@ func TestEndOfCommitIsPiggybacked(t *testing.T) {
 	t.Parallel()
 	const commits = 40
 	for name, c := range map[string]struct {
-		format      uint64
 		clients     int
 		sameKeys    bool
 		least, most float64 // requests of their own for each commit
 	}{
-		"busy":       {5, 8, false, 0, 0.2},
-		"format 4":   {4, 8, false, 0, 0.2},
-		"format 3":   {3, 8, false, 2, 2.1},
-		"one client": {5, 1, true, 2, 2.1},
-		"contended":  {5, 8, true, 1.9, 2.1},
+		"busy":       {8, false, 0, 0.2},
+		"one client": {1, true, 2, 2.1},
+		"contended":  {8, true, 1.9, 2.1},
 	} {
 		virtualtime.Run(t, name, func(t *testing.T) {
-			w, client, calls := bootCounting(t, c.format, "txn.end")
+			w, client, calls := bootCounting(t, "txn.end")
 			var work sync.WaitGroup
 			errs := make([]error, c.clients)
 			for i := range c.clients {
@@ -166,7 +161,7 @@ func TestSessionsThatTakeTurnsPiggyback(t *testing.T) {
 		"new connections": {commits, 2, 2.1},
 	} {
 		virtualtime.Run(t, name, func(t *testing.T) {
-			w, client, calls := bootCounting(t, 5, "txn.end")
+			w, client, calls := bootCounting(t, "txn.end")
 			for i := range uint64(commits) {
 				require.NoError(t, client.Run(t.Context(), txn.TxOptions{Session: 1 + i%c.sessions}, func(tx *txn.Tx) error {
 					return errors.Join(tx.Put(fmt.Sprint("00/", i), nil), tx.Put(fmt.Sprint("90/", i), nil))
@@ -186,7 +181,7 @@ func TestSessionsThatTakeTurnsPiggyback(t *testing.T) {
 func TestWaiterEndsPiggybacking(t *testing.T) {
 	t.Parallel()
 	virtualtime.Run(t, "lock", func(t *testing.T) {
-		w, client, _ := bootCounting(t, 5, "txn.end")
+		w, client, _ := bootCounting(t, "txn.end")
 		var work sync.WaitGroup
 		errs := make([]error, 4)
 		for i := range errs {

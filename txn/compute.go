@@ -189,7 +189,7 @@ func (b *bodyBuffer) contains(s []byte) bool {
 
 // logsComputedReads reports whether the transaction asks what its programs have read: it may have to validate that.
 func (t *Tx) logsComputedReads() bool {
-	return t.c.n.Format() >= meta.FormatReadLog && !t.fixedTimestamp
+	return !t.fixedTimestamp
 }
 
 // noteComputed adds what the program of a call has read to the read set. A nil or malformed log stands for the whole span.

@@ -10,36 +10,31 @@ import (
 )
 
 // A query of a hashed table makes a call for each bucket, and a shard often has many of these. For a few rows the message costs more than
-// the call. So the calls for another node share a request, which is routed to the shard of the first one. Before meta.FormatNodeRequests
-// only the calls for one shard do.
+// the call. So the calls for another node share a request, which is routed to the shard of the first one.
 
 // An openBatch is a request that can take further calls.
 type openBatch struct {
-	to       shardAt // without the shard if that does not matter
-	first    int     // index of its first call
+	to       NodeID
+	first    int // index of its first call
 	argBytes int
 }
 
 // batchCalls returns, for the first call of each request, the indexes of all its calls, and nothing for the others. It returns nil if
 // no calls share a request.
 func (t *Tx) batchCalls(calls []Call) (batches [][]int) {
-	if len(calls) < 2 || !t.readsBatches() || !shortcut.BatchedCalls.On() {
+	if len(calls) < 2 || t.readsFollowers || !shortcut.BatchedCalls.On() {
 		return nil
 	}
 	var few [32]openBatch
-	var to shardAt
+	var to NodeID
 	var shard meta.Span
-	open, byNode := few[:0], t.Format() >= meta.FormatNodeRequests
+	open := few[:0]
 	for i := range calls {
 		c := &calls[i]
 		if i == 0 || !shard.Contains(c.Start) {
-			to.node, shard = t.c.n.LeaderOf(c.Start)
-			if !byNode {
-				route, _ := t.c.n.Locate(c.Start)
-				to.id = route.Shard
-			}
+			to, shard = t.c.n.LeaderOf(c.Start)
 		}
-		if to.node == t.c.n.ID() || c.End == "" || !isInside(protocol.CallSpan(c), shard) {
+		if to == t.c.n.ID() || c.End == "" || !isInside(protocol.CallSpan(c), shard) {
 			continue
 		}
 		j := slices.IndexFunc(open, func(b openBatch) bool { return b.to == to })
@@ -90,7 +85,7 @@ func (r *callRound) sendBatch(ctx context.Context, batch []int) error {
 	b := protocol.NewComputeBatch(whole.bytes, len(batch))
 	for _, i := range batch {
 		span := protocol.CallSpan(&r.calls[i])
-		if c.n.Format() < meta.FormatNodeRequests || isInside(span, route.Span) {
+		if isInside(span, route.Span) {
 			routed = protocol.Union(routed, span)
 		}
 		service := r.request(i, part)

@@ -45,7 +45,7 @@ func (t *Tx) ComputeHere(ctx context.Context, program string, calls []Call) ([][
 // quietShards returns the shards of some calls if ComputeHere applies to them, and otherwise nil.
 func (t *Tx) quietShards(calls []Call) (shards []shardAt) {
 	// A version in the uncertainty interval may follow the barrier.
-	if t.horizon != 0 || t.readsFollowers || t.Format() < meta.FormatNodeRequests {
+	if t.horizon != 0 || t.readsFollowers {
 		return nil
 	}
 	n := t.c.n

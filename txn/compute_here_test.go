@@ -17,9 +17,9 @@ import (
 var bothShards = []txn.Call{{Start: "00/a", End: "00/c"}, {Start: "90/a", End: "90/c"}}
 
 // bootQuiet is bootCounting with a row in each shard, and no recent write.
-func bootQuiet(t *testing.T, format uint64, service string) (*world, *txn.Client, *callCounter) {
+func bootQuiet(t *testing.T, service string) (*world, *txn.Client, *callCounter) {
 	t.Helper()
-	w, client, calls := bootCounting(t, format, service)
+	w, client, calls := bootCounting(t, service)
 	w.put(client, "00/a", "v")
 	w.put(client, "90/a", "v")
 	time.Sleep(1500 * time.Millisecond) // of virtual time
@@ -38,13 +38,10 @@ func countHere(t *testing.T, tx *txn.Tx) string {
 
 func TestComputeHereDeclines(t *testing.T) {
 	t.Parallel()
-	for _, why := range []string{"nothing", "format 4", "strict", "own write", "recent write", "lagging replica", "intent"} {
+	for _, why := range []string{"nothing", "strict", "own write", "recent write", "lagging replica", "intent"} {
 		virtualtime.Run(t, why, func(t *testing.T) {
-			format, level := uint64(5), txn.Serializable
-			if why == "format 4" {
-				format = 4
-			}
-			w, client, calls := bootQuiet(t, format, "")
+			level := txn.Serializable
+			w, client, calls := bootQuiet(t, "")
 			switch why {
 			case "strict":
 				level = txn.Strict
@@ -73,7 +70,7 @@ func TestSharedBarriersCoverAllTheirReads(t *testing.T) {
 	t.Parallel()
 	for _, event := range []string{"none", "transfer", "split"} {
 		virtualtime.Run(t, event, func(t *testing.T) {
-			w, client, calls := bootQuiet(t, 5, "txn.barriers")
+			w, client, calls := bootQuiet(t, "txn.barriers")
 			low, _ := w.leader("00")
 			third := 1
 			for w.Node(third) == low || third == calls.far {
@@ -121,19 +118,16 @@ func TestSharedBarriersCoverAllTheirReads(t *testing.T) {
 }
 
 func TestCallsForOneNodeShareRequest(t *testing.T) {
-	t.Parallel()
-	for format, alone := range map[uint64]int64{4: 2, 5: 0} {
-		virtualtime.Run(t, fmt.Sprint("format ", format), func(t *testing.T) {
-			w, client, calls := bootQuiet(t, format, "txn.compute.logged")
-			high, _ := w.leader("90")
-			w.transferTo(1 + slices.Index(w.Nodes(), high))
-			w.put(client, "00/b", "v")
-			tx := w.beginAtLevel(client, txn.Serializable)
-			defer tx.Rollback(t.Context())
-			answers, err := tx.Compute(t.Context(), "count", bothShards)
-			require.NoError(t, err)
-			require.Equal(t, fmt.Sprintf("[2 rows on node %[1]d 1 rows on node %[1]d]", high.ID()), fmt.Sprintf("%s", answers))
-			require.Equal(t, alone, calls.Load(), "calls with a request of their own")
-		})
-	}
+	virtualtime.Test(t, func(t *testing.T) {
+		w, client, calls := bootQuiet(t, "txn.compute.logged")
+		high, _ := w.leader("90")
+		w.transferTo(1 + slices.Index(w.Nodes(), high))
+		w.put(client, "00/b", "v")
+		tx := w.beginAtLevel(client, txn.Serializable)
+		defer tx.Rollback(t.Context())
+		answers, err := tx.Compute(t.Context(), "count", bothShards)
+		require.NoError(t, err)
+		require.Equal(t, fmt.Sprintf("[2 rows on node %[1]d 1 rows on node %[1]d]", high.ID()), fmt.Sprintf("%s", answers))
+		require.Zero(t, calls.Load(), "calls with a request of their own")
+	})
 }

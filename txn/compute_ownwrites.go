@@ -15,7 +15,7 @@ import (
 // all rows of each span with a write, one span after the other. So a call can carry the writes of its span.
 
 // CanSendWrites reports whether ComputeOverWrites can send the transaction's writes in [start, end), which is in one shard. It cannot if
-// these are many, include additions or have been streamed, or before format 4. It need not if the shard is on this node, where a Scan
+// these are many, include additions or have been streamed. It need not if the shard is on this node, where a Scan
 // costs less.
 func (t *Tx) CanSendWrites(start, end string) bool {
 	if !t.isRemote(start) {
@@ -51,7 +51,7 @@ func (t *Tx) ComputeOverWrites(ctx context.Context, program string, calls []Call
 // writesToSend returns the visible writes in a span, and whether a call can carry them.
 func (t *Tx) writesToSend(start, end string) (writes []*mvcc.Write, ok bool) {
 	span, size := meta.Span{Start: start, End: end}, 0
-	if !t.readsBatches() || t.buffer.wroteBlock(span) {
+	if t.readsFollowers || t.buffer.wroteBlock(span) {
 		return nil, false
 	}
 	writes = t.buffer.appendWritesIn(nil, &span, protocol.MaxSentWrites+1, true)

@@ -108,43 +108,40 @@ func TestDeadlockOfReadAndCommit(t *testing.T) {
 	}
 }
 
-// The queue for a hot row sends no probes, on whichever nodes its clients are, once the format lets them say that they have no other
+// The queue for a hot row sends no probes, on whichever nodes its clients are, because they say that they have no other
 // locks. Each probe would ask all of those nodes.
 func TestQueueOfOneRowSendsNoProbes(t *testing.T) {
-	for _, format := range []uint64{2, 3} {
-		virtualtime.Run(t, fmt.Sprint("format ", format), func(t *testing.T) {
-			var probes atomic.Int64
-			o := worldOptions{nodes: 5, shards: 1, participant: func(_ int, o *txn.Options) { o.Policy = lock.Detect }}
-			o.local.Node = func(_ int, o *cluster.Options) { o.Format = format }
-			o.joined = func(_ int, o *cluster.Options) {
-				next := o.NodeServices["txn.roams"]
-				o.NodeServices["txn.roams"] = func(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
-					probes.Add(1)
-					return next(ctx, from, req)
-				}
+	virtualtime.Test(t, func(t *testing.T) {
+		var probes atomic.Int64
+		o := worldOptions{nodes: 5, shards: 1, participant: func(_ int, o *txn.Options) { o.Policy = lock.Detect }}
+		o.joined = func(_ int, o *cluster.Options) {
+			next := o.NodeServices["txn.roams"]
+			o.NodeServices["txn.roams"] = func(ctx context.Context, from consensus.NodeID, req []byte) ([]byte, error) {
+				probes.Add(1)
+				return next(ctx, from, req)
 			}
-			w := boot(t, o)
-			ctx := contextWithin(t, 30*time.Second)
-			holder := w.holder(1, readCommitted, "hot")
-			var work sync.WaitGroup
-			for i := range 15 {
-				work.Go(func() {
-					assert.NoError(t, w.client(1+i%5, txn.ClientOptions{}).Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) (err error) {
-						switch i / 5 { // the last five wait in their commit
-						case 0:
-							_, _, err = tx.GetForUpdate(ctx, "hot")
-						case 1:
-							_, err = tx.Lock(ctx, []string{"hot"}, txn.LockOptions{})
-						}
-						return errors.Join(err, tx.Put("hot", nil))
-					}))
-				})
-			}
-			w.awaitWaiters(15)
-			time.Sleep(200 * time.Millisecond) // time for several probes of a request that is not confined
-			require.Equal(t, format == 3, probes.Load() == 0, "%d probes", probes.Load())
-			holder.Rollback(ctx)
-			work.Wait()
-		})
-	}
+		}
+		w := boot(t, o)
+		ctx := contextWithin(t, 30*time.Second)
+		holder := w.holder(1, readCommitted, "hot")
+		var work sync.WaitGroup
+		for i := range 15 {
+			work.Go(func() {
+				assert.NoError(t, w.client(1+i%5, txn.ClientOptions{}).Run(ctx, txn.TxOptions{}, func(tx *txn.Tx) (err error) {
+					switch i / 5 { // the last five wait in their commit
+					case 0:
+						_, _, err = tx.GetForUpdate(ctx, "hot")
+					case 1:
+						_, err = tx.Lock(ctx, []string{"hot"}, txn.LockOptions{})
+					}
+					return errors.Join(err, tx.Put("hot", nil))
+				}))
+			})
+		}
+		w.awaitWaiters(15)
+		time.Sleep(200 * time.Millisecond) // time for several probes of a request that is not confined
+		require.Zero(t, probes.Load())
+		holder.Rollback(ctx)
+		work.Wait()
+	})
 }

@@ -133,7 +133,6 @@ const (
 	ValueBytes                        // of one value
 	TransactionBytes                  // of all keys and values: ClientOptions.MaxBytes
 	Writes                            // number of writes
-	ShardWrites                       // number of writes in one shard, while nodes of an older release are in the cluster
 )
 
 func (e *LimitError) Error() string {

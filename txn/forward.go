@@ -59,7 +59,7 @@ func (c *Client) OnForward(fn ForwardFunc) {
 
 // Forward has the leaseholder of a key run a request, and returns the reply. Without writes, the work cannot commit any. Later
 // transactions of c see what it has seen and committed. If ctx ends, the work is canceled, and Forward waits a few more seconds for its
-// outcome. The leaseholder revokes work that has not begun to commit after about a second, apart from waits for locks. It needs format 4.
+// outcome. The leaseholder revokes work that has not begun to commit after about a second, apart from waits for locks.
 //
 // An *UnknownError says that the work may have committed. After any other error it has not and never will, so the caller may run it.
 func (c *Client) Forward(ctx context.Context, key string, request []byte, writes bool) ([]byte, error) {

@@ -128,9 +128,7 @@ func (t *Tx) HoldVouched(key string, by Voucher) error {
 		return nil
 	}
 	if len(v.list) == 0 {
-		if t.c.n.Format() >= meta.FormatCommitLeases {
-			v.by, v.list = by, make([]vouchedKey, 0, 6)
-		}
+		v.by, v.list = by, make([]vouchedKey, 0, 6)
 	}
 	// The read timestamp can fall when Nest returns.
 	if n := len(v.list); v.by != by || n == maxUnindexedHeld || n > 0 && t.at < v.list[0].since {

@@ -57,18 +57,15 @@ func (t *Tx) isKnownLocked(key string, mode lock.Mode) bool {
 	return ok
 }
 
-// readsBatches reports whether all nodes know the requests of meta.FormatRowBatches.
-func (t *Tx) readsBatches() bool { return t.Format() >= meta.FormatRowBatches && !t.readsFollowers }
-
 // isRemote reports whether a read of a key needs a message.
 func (t *Tx) isRemote(key string) bool {
 	return !t.leaseholder.Serves(key) && t.c.p.LeaseholderOf(key) == nil
 }
 
 // Prefetch reads those of up to about a thousand keys that are on other nodes, in one round trip, so that Get then needs none. It changes
-// no result, and adds nothing to the read set. Before format 4 it does nothing.
+// no result, and adds nothing to the read set.
 func (t *Tx) Prefetch(ctx context.Context, keys []string) error {
-	if err := t.checkOpen("prefetch"); err != nil || !t.readsBatches() || len(t.buffer.streamed) > 0 {
+	if err := t.checkOpen("prefetch"); err != nil || t.readsFollowers || len(t.buffer.streamed) > 0 {
 		return err
 	}
 	var todo []meta.Span
@@ -187,7 +184,7 @@ func (t *Tx) GetAgain(ctx context.Context, keys []string) ([][]byte, error) {
 		}
 	}
 	fetched := map[string][]byte{}
-	if len(remote) > 1 && t.readsBatches() {
+	if len(remote) > 1 && !t.readsFollowers {
 		for chunk := range slices.Chunk(remote, protocol.MaxKnownRows/2) { // rows of up to 2 KiB fit in the reply
 			if err := t.fetchRows(ctx, chunk, func(key string, row protocol.KnownRow) { fetched[key] = row.Value }); err != nil {
 				return nil, err

@@ -49,15 +49,12 @@ func (w *world) commitBusily(c *txn.Client, meanwhile func()) {
 }
 
 func TestEndOfCommitRidesInOtherCommands(t *testing.T) {
-	t.Parallel()
-	for format, commands := range map[uint64]float64{4: 4, 5: 2} {
-		virtualtime.Run(t, fmt.Sprint("format ", format), func(t *testing.T) {
-			w, client, _ := bootCounting(t, format, "")
-			before := w.Node(1).Host().Stats().Applied
-			w.commitBusily(client, func() {})
-			require.InDelta(t, commands, float64(w.Node(1).Host().Stats().Applied-before)/(busyClients*commitsEach), 0.2)
-		})
-	}
+	virtualtime.Test(t, func(t *testing.T) {
+		w, client, _ := bootCounting(t, "")
+		before := w.Node(1).Host().Stats().Applied
+		w.commitBusily(client, func() {})
+		require.InDelta(t, 2, float64(w.Node(1).Host().Stats().Applied-before)/(busyClients*commitsEach), 0.2)
+	})
 }
 
 // Riders end whatever becomes of their command, and never make it fail.

@@ -2,7 +2,6 @@ package txn
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 
@@ -13,13 +12,10 @@ import (
 
 // LockExisting reports which keys have a value, and keeps others from deleting these until the transaction ends: it locks them in the
 // mode lock.KeyShared. It sees the transaction's own writes, waits for those that delete a key, and adds nothing to the read set. Above
-// ReadCommitted a key that was deleted since the read timestamp aborts the transaction. It needs format 4.
+// ReadCommitted a key that was deleted since the read timestamp aborts the transaction.
 func (t *Tx) LockExisting(ctx context.Context, keys []string) ([]bool, error) {
 	if err := t.checkLockable(keys); err != nil {
 		return nil, err
-	}
-	if !t.c.p.HasAllModes() {
-		return nil, fmt.Errorf("txn: lock existing keys in %v: the cluster's format lacks that", t.id.Key)
 	}
 	exists, todo := make([]bool, len(keys)), make([]string, 0, len(keys))
 	for _, key := range keys {
@@ -93,7 +89,7 @@ func (t *Tx) WhileLockingExisting(ctx context.Context, keys []string, fn func() 
 		_, wrote := t.buffer.latest[key]
 		return wrote || t.locks.guards[key].exists || !t.isRemote(key)
 	})
-	if !shortcut.LocksAhead.Take(len(keys) > 0 && t.checkLockable(keys) == nil && t.c.p.HasAllModes()) {
+	if !shortcut.LocksAhead.Take(len(keys) > 0 && t.checkLockable(keys) == nil) {
 		return fn()
 	}
 	slices.Sort(keys)
@@ -135,9 +131,9 @@ func (t *Tx) sendLocksAhead(ctx context.Context, a *locksAhead) {
 }
 
 // AwaitWriters waits for the transactions that have locked keys in order to write them, and keeps no lock. It returns the keys that
-// have lost their value since the read timestamp. The client's later snapshots see that. Before format 4 it does nothing.
+// have lost their value since the read timestamp. The client's later snapshots see that.
 func (t *Tx) AwaitWriters(ctx context.Context, keys []string) (deleted []string, err error) {
-	if err := t.checkLockable(keys); err != nil || !t.c.p.HasAllModes() {
+	if err := t.checkLockable(keys); err != nil {
 		return nil, err
 	}
 	todo := make([]string, 0, len(keys))

@@ -34,7 +34,7 @@ func (t *Tx) checkLease(at hlc.Timestamp) error {
 
 // fencesWriteLocks reports whether the commit depends on the locks of GetForUpdate. If it validates all reads, they
 // only make writers wait in a queue: the transaction is the same as one that locks at its commit.
-func (t *Tx) fencesWriteLocks() bool { return (t.guarding || t.level == Snapshot) && t.c.p.CanFence() }
+func (t *Tx) fencesWriteLocks() bool { return t.guarding || t.level == Snapshot }
 
 // noteGrant records a lock in the guards if the commit validates it or its key. since is the later one of the read
 // timestamp and the key's latest version.

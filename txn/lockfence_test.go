@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
@@ -393,25 +392,6 @@ func TestLocksAreNotHandedToAShardWithoutMajority(t *testing.T) {
 		w.crash(2)
 		time.Sleep(2 * time.Second) // of virtual time, until the lease has ended
 		require.NoError(t, w.parts[2].HandOverLocks(contextWithin(t, 20*time.Second)))
-	})
-}
-
-// Until the format is raised, locks work as in the release before, and requests and the log have nothing new.
-func TestLocksBeforeTheFormatIsRaised(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		w := boot(t, worldOptions{nodes: 3, shards: 3, participant: waits, local: cluster.LocalOptions{Node: func(_ int, o *cluster.Options) { o.Format = 2 }}})
-		old := w.holder(1, readCommitted, "90/b", "10/a")
-		require.Len(t, w.lockedKeys(2, "10/a", "90/b"), 2)
-		_, store := w.store(1, w.ids[0])
-		require.Empty(t, store.State().LockTables(meta.Span{}))
-		require.NoError(t, w.Node(1).Raise(contextWithin(t, 20*time.Second), 3))
-		_, err := w.Node(1).Await(contextWithin(t, 20*time.Second), func(s *meta.State) bool { return s.Format == 3 })
-		require.NoError(t, err)
-		fenced := w.holder(1, readCommitted, "10/c")
-		w.loseLocksAt(fenced, "10/c")
-		requireLockLost(t, fenced.Commit(t.Context()))
-		require.NoError(t, old.Put("10/a", nil))
-		require.NoError(t, old.Commit(t.Context()))
 	})
 }
 

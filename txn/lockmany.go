@@ -19,7 +19,7 @@ import (
 type LockOptions struct {
 	// Shared acquires shared locks, which exclude writes but not each other.
 	Shared bool
-	// Intention acquires locks that exclude shared and exclusive ones, but not each other. It needs format 3.
+	// Intention acquires locks that exclude shared and exclusive ones, but not each other.
 	Intention bool
 	// NoWait skips keys that other transactions have locked or wait for.
 	NoWait bool
@@ -33,15 +33,14 @@ type LockOptions struct {
 	// excludes writes.
 	Limit int
 
-	// Mode, if not 0, replaces Shared and Intention. Before format 4, lock.KeyShared is Shared and lock.KeyExclusive is exclusive.
-	// With lock.KeyShared only a deletion counts as a write since the read timestamp, unless AnyWrite is set.
+	// Mode, if not 0, replaces Shared and Intention. With lock.KeyShared only a deletion counts as a write since the read timestamp, unless
+	// AnyWrite is set.
 	Mode     lock.Mode
 	AnyWrite bool
-	// Existing says that the keys are rows: one without a value is not locked, and a shared lock does not wait for other waiters. It
-	// has no effect before format 4.
+	// Existing says that the keys are rows: one without a value is not locked, and a shared lock does not wait for other waiters.
 	Existing bool
 	// Values makes Lock also fetch the rows, so that reading or locking them again needs no request. That applies to up to about
-	// a thousand keys, in a mode that keeps them from changing, and where it saves time. It has no effect before format 4.
+	// a thousand keys, in a mode that keeps them from changing, and where it saves time.
 	Values bool
 	// Speculative is for GetAndLock: see SpeculativeGetForUpdate.
 	Speculative bool
@@ -56,25 +55,10 @@ type LockOptions struct {
 //
 // At ReadCommitted it returns ErrStatementStale, with all locks, if one of the keys was read before and has changed since.
 func (t *Tx) Lock(ctx context.Context, keys []string, c LockOptions) (skipped map[string]bool, err error) {
-	c = t.supported(c)
 	if c.Limit == 0 && c.Since == 0 { // otherwise such keys must count, or may have changed before they were locked
 		keys = t.withoutLocked(keys, c.mode())
 	}
 	return t.lockMany(ctx, keys, c, nil)
-}
-
-// supported returns the options without what the cluster's format lacks.
-func (t *Tx) supported(c LockOptions) LockOptions {
-	if c.Mode <= lock.Add && !c.Existing || t.c.p.HasAllModes() {
-		return c
-	}
-	switch c.Existing = false; c.Mode {
-	case lock.KeyShared:
-		c.Mode = lock.Shared
-	case lock.KeyExclusive:
-		c.Mode = lock.Exclusive
-	}
-	return c
 }
 
 // mode returns the mode of the locks to acquire.
@@ -113,10 +97,10 @@ func (t *Tx) lockMany(ctx context.Context, keys []string, c LockOptions, locked 
 	}
 	t.noteLocks(keys...)
 	// Two transactions that insert the same key conflict anyway, so LockNew needs no fence.
-	q := protocol.LockManyRequest{Mode: c.mode(), NoWait: c.NoWait, Existence: locked != nil, Fenced: locked == nil && t.c.p.CanFence(), Existing: c.Existing, Limit: c.Limit}
+	q := protocol.LockManyRequest{Mode: c.mode(), NoWait: c.NoWait, Existence: locked != nil, Fenced: locked == nil, Existing: c.Existing, Limit: c.Limit}
 	keepsValue := q.Mode.Conflicts(lock.Exclusive)
 	q.Existence = q.Existence || !keepsValue
-	if c.Values && keepsValue && q.Mode != lock.Add && q.Fenced && len(keys) <= protocol.MaxKnownRows && t.readsBatches() {
+	if c.Values && keepsValue && q.Mode != lock.Add && q.Fenced && len(keys) <= protocol.MaxKnownRows && !t.readsFollowers {
 		q.Values = len(keys) == 1 && !c.NoWait || slices.ContainsFunc(keys, t.isRemote)
 		t.makeRoom(len(keys))
 	}
@@ -187,7 +171,7 @@ func (t *Tx) requestLocks(ctx context.Context, keys []string, q protocol.LockMan
 	if q.Limit > 0 {
 		return t.lockFirstAvailable(ctx, keys, q, visit)
 	}
-	if len(keys) > 1 && !q.NoWait && t.c.p.CanFence() {
+	if len(keys) > 1 && !q.NoWait {
 		if route, _ := t.c.n.Locate(keys[0]); !slices.IsSorted(keys) || !route.Span.Contains(keys[len(keys)-1]) {
 			return t.lockInOrder(ctx, keys, q, visit)
 		}

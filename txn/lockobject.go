@@ -157,7 +157,7 @@ func (t *Tx) LockLocally(l ObjectLock, isContended func(ObjectLock) bool) bool {
 }
 
 // LockObject locks an object at its shard, with the NoWait and Yield of some options. busy is true if NoWait has skipped it. Later
-// snapshots see the commits of earlier holders. A read-only transaction may call it too. It needs format 4.
+// snapshots see the commits of earlier holders. A read-only transaction may call it too.
 func (t *Tx) LockObject(ctx context.Context, l ObjectLock, c LockOptions) (busy bool, err error) {
 	if err := errors.Join(t.checkOpen("lock an object"), checkKey(l.Key)); err != nil {
 		return false, err

@@ -81,7 +81,7 @@ func (t *Tx) lockFirstAvailable(ctx context.Context, keys []string, q protocol.L
 		}
 		var found []protocol.LockResult
 		err := cluster.ErrSplit
-		if n > wanted && q.Fenced && t.Format() >= meta.FormatLockLimit {
+		if n > wanted && q.Fenced {
 			q.Limit = wanted
 			found, err = t.lockShard(ctx, meta.Span{Start: slices.Min(keys[:n]), End: slices.Max(keys[:n]) + "\x00"}, keys[:n], q)
 		}

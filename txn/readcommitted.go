@@ -83,14 +83,6 @@ func (t *Tx) Nest(fn func() error) error {
 	return fn()
 }
 
-// KeepSnapshot makes a transaction at ReadCommitted or Snapshot serializable from here on: what it reads from its snapshot
-// must not have changed at its commit.
-func (t *Tx) KeepSnapshot() {
-	if t.level == ReadCommitted || t.level == Snapshot {
-		t.level = Serializable
-	}
-}
-
 // staleStatement converts a Conflict of a refresh to the timestamp at into ErrStatementStale at ReadCommitted,
 // where the statement can run again above at. It returns other errors unchanged.
 func (t *Tx) staleStatement(err error, at hlc.Timestamp) error {
@@ -156,7 +148,7 @@ func (t *Tx) writeSince(w *mvcc.Write) hlc.Timestamp {
 // WriteBlindly lets later writes in [start, end) replace whatever others have written there since the snapshot, at ReadCommitted and
 // Snapshot. It is for keys that follow from another key which the transaction writes, as index entries do from their row.
 func (t *Tx) WriteBlindly(start, end string) {
-	checksWrites := t.guarding || (t.level == Snapshot && t.Format() >= meta.FormatReadCommitted)
+	checksWrites := t.guarding || t.level == Snapshot
 	if span := (meta.Span{Start: start, End: end}); checksWrites && !slices.Contains(t.keepHistory().blind, span) {
 		t.history.blind = append(t.history.blind, span)
 	}

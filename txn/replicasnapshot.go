@@ -140,7 +140,7 @@ func (c *Client) requestBarrier(v protocol.ReadView, key string) *barrierRequest
 	n := c.n
 	route, _ := n.Locate(key)
 	r, err := n.Replica(route.Shard)
-	if err != nil || n.Format() < meta.FormatReadBarriers {
+	if err != nil {
 		return noBarrier
 	}
 	q := &barrierRequest{sent: time.Now(), ended: make(chan struct{})}

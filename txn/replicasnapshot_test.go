@@ -35,12 +35,11 @@ func requireReads(t *testing.T, tx *txn.Tx, key, want string) {
 func TestReplicaAnswersAfterReadBarrier(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		format uint64
-		level  txn.Level
-		local  bool
-	}{"serializable": {4, txn.Serializable, true}, "format 3": {3, txn.Serializable, false}, "strict": {4, txn.Strict, false}} {
+		level txn.Level
+		local bool
+	}{"serializable": {txn.Serializable, true}, "strict": {txn.Strict, false}} {
 		virtualtime.Run(t, name, func(t *testing.T) {
-			w, client, gets := bootCounting(t, c.format, "txn.get")
+			w, client, gets := bootCounting(t, "txn.get")
 			w.put(client, "00/a", "latest")
 			tx := w.beginAtLevel(client, c.level)
 			defer tx.Rollback(t.Context())
@@ -63,7 +62,7 @@ func TestReadsAtBarrierAreSerializable(t *testing.T) {
 	t.Parallel()
 	for _, event := range []string{"none", "transfer", "split"} {
 		virtualtime.Run(t, event, func(t *testing.T) {
-			w, client, gets := bootCounting(t, 4, "txn.get")
+			w, client, gets := bootCounting(t, "txn.get")
 			w.put(client, "00/a", "old")
 			third := 1
 			for low, _ := w.leader("00"); w.Node(third) == low || third == gets.far; {
@@ -96,7 +95,7 @@ func TestReadsAtBarrierAreSerializable(t *testing.T) {
 // A write below the read timestamp that is proposed but not yet applied delays the barrier.
 func TestBarrierWaitsForWritesInFlight(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w, client, gets := bootCounting(t, 4, "txn.get")
+		w, client, gets := bootCounting(t, "txn.get")
 		w.put(client, "00/a", "old")
 		time.Sleep(time.Second) // of virtual time, until no write is ahead of the clocks
 		gets.lagging.Store(allNodes)
@@ -117,7 +116,7 @@ func TestBarrierWaitsForWritesInFlight(t *testing.T) {
 // A replica that lacks a commit below the read timestamp does not answer.
 func TestLaggingReplicaDoesNotAnswer(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w, client, gets := bootCounting(t, 4, "txn.get")
+		w, client, gets := bootCounting(t, "txn.get")
 		w.put(client, "00/a", "old")
 		time.Sleep(10 * time.Millisecond) // of virtual time, for the replica to apply it
 		gets.lagging.Store(uint64(w.Node(gets.far).ID()))
@@ -133,7 +132,7 @@ func TestLaggingReplicaDoesNotAnswer(t *testing.T) {
 // A program runs on the replica if it reads few rows, and sees the transaction's writes there too. Its reads are validated.
 func TestProgramRunsAtBarrier(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		w, client, calls := bootCounting(t, 4, "")
+		w, client, calls := bootCounting(t, "")
 		require.NoError(t, client.Run(t.Context(), txn.TxOptions{}, func(tx *txn.Tx) (err error) {
 			for i := range 1000 {
 				err = errors.Join(err, tx.Put(fmt.Sprintf("00/row/%03d", i), nil))

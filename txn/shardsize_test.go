@@ -8,17 +8,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 	"github.com/phantomdb/phantomdb/txn"
 )
 
-// An idle shard and a busy one get a replicated size when the format is raised. A split divides it, and the logs then come to rest.
-func TestSizesAreReplicatedAfterTheUpgrade(t *testing.T) {
+// An idle shard and a busy one have a replicated size. A split divides it, and the logs then come to rest.
+func TestSizesAreReplicated(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const nodes, rows, rowBytes = 3, 40, 1000
-		w := boot(t, worldOptions{nodes: nodes, shards: 2, joined: func(_ int, o *cluster.Options) { o.Format = meta.FormatLogicalSizes - 1 }})
+		w := boot(t, worldOptions{nodes: nodes, shards: 2})
 		c := w.client(1, txn.ClientOptions{})
 		fill := func(prefix string) {
 			for i := range rows {
@@ -26,33 +25,27 @@ func TestSizesAreReplicatedAfterTheUpgrade(t *testing.T) {
 				time.Sleep(20 * time.Millisecond)
 			}
 		}
-		requireSize := func(id meta.ShardID, want int64, isReplicated bool) {
+		requireSize := func(id meta.ShardID, want int64) {
 			t.Helper()
 			for node := 1; node <= nodes; node++ {
 				_, store := w.store(node, id)
-				require.Equal(t, isReplicated, store.IsSizeReplicated(), "shard %d on node %d", id, node)
+				require.True(t, store.IsSizeReplicated(), "shard %d on node %d", id, node)
 				require.Equal(t, want, store.SizeBytes(), "shard %d on node %d", id, node)
 			}
 		}
 		fill("10")
-		time.Sleep(10 * time.Second)
-		requireSize(w.ids[0], rows*rowBytes, false)
-
-		raised := make(chan error, 1)
-		go func() { raised <- w.Node(1).Raise(t.Context(), meta.FormatLogicalSizes) }()
 		fill("60")
-		require.NoError(t, <-raised)
 		fill("70")
 		fill("80")
 		time.Sleep(10 * time.Second)
-		requireSize(w.ids[0], rows*rowBytes, true)
-		requireSize(w.ids[1], 3*rows*rowBytes, true)
+		requireSize(w.ids[0], rows*rowBytes)
+		requireSize(w.ids[1], 3*rows*rowBytes)
 
 		right, err := w.Node(1).Split(t.Context(), "80")
 		require.NoError(t, err)
 		time.Sleep(time.Minute)
-		requireSize(w.ids[1], 2*rows*rowBytes, true)
-		requireSize(right, rows*rowBytes, true)
+		requireSize(w.ids[1], 2*rows*rowBytes)
+		requireSize(right, rows*rowBytes)
 		_, store := w.store(1, right)
 		applied := store.Applied()
 		time.Sleep(time.Minute)

@@ -87,7 +87,7 @@ func (c *Begin) apply(t *transition) Answer {
 }
 
 // pins reports whether a split for this reason pins the new shard.
-func (t *transition) pins(why string) bool { return why == Requested && t.Format >= FormatPinnedShards }
+func (t *transition) pins(why string) bool { return why == Requested && t.Format >= formatPinnedShards }
 
 // pin pins a shard, unless its merge has begun.
 func (t *transition) pin(sh *Shard) Answer {

@@ -150,10 +150,10 @@ func (c *Start) apply(t *transition) Answer {
 		return refused(ErrInvalid, "node %d has no address", n.ID)
 	}
 	// The id is the identity: connections verify it. The other node keeps the address as its last known one until it starts again.
-	if t.Format < FormatSharedAddresses {
+	if t.Format < formatSharedAddresses {
 		for _, other := range t.Nodes() {
 			if other.ID != n.ID && other.Address == c.Address {
-				return refused(ErrAddress, "node %[2]d has address %[1]s: use another address until the cluster has format %[3]d", c.Address, other.ID, FormatSharedAddresses)
+				return refused(ErrAddress, "node %[2]d has address %[1]s: use another address until the cluster has format %[3]d", c.Address, other.ID, formatSharedAddresses)
 			}
 		}
 	}

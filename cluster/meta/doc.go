@@ -58,6 +58,9 @@
 //     transport.ErrNoService, and handle that error.
 //  6. Plan fragments need only a description of the previous format; see package query/internal/base/released.
 //
+// A cluster runs at [MinFormat] or later, so no code asks for an earlier format, except the commands of this package when they replay an
+// old log. Package cluster takes an older cluster to the latest format with [Migrate].
+//
 // # Invariants
 //
 //  1. The id of a node, shard, replica or move is never given out twice.

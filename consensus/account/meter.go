@@ -36,8 +36,7 @@ func NewMeter(parent context.Context, node uint64) *Meter { return &Meter{parent
 // Node returns the node of the meter.
 func (m *Meter) Node() uint64 { return m.node }
 
-// FollowCalls makes calls ask other nodes for their parts, which nodes before format 6 do not understand. Without it the time of a call is
-// OtherNodes.
+// FollowCalls makes calls ask other nodes for their parts. Without it the time of a call is OtherNodes.
 func (m *Meter) FollowCalls() { m.followsCalls.Store(true) }
 
 // FollowsCalls reports whether FollowCalls was called.

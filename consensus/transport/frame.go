@@ -40,7 +40,7 @@ const (
 	frameOpen
 	frameChunk
 	frameEnd
-	frameMeteredRequest // a request whose response has the account of its handler; from format 6 on
+	frameMeteredRequest // a request whose response has the account of its handler
 	// frameRetained is set if decoded values alias the frame, whose memory must then not be reused.
 	frameRetained = 0x80
 )

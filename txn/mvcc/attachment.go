@@ -16,7 +16,7 @@ import (
 // shard, and one command commits them. But its versions are in a table of their own, as in a column family: among the owners, each scan
 // would load their blocks, and each compaction would rewrite them. Scans and observers skip attachments.
 //
-// The writer must keep three rules, from meta.FormatAttachments on:
+// The writer must keep three rules:
 //
 //   - It puts or deletes an attachment only together with its owner. So the locks and the validation of the owner cover both.
 //   - It never puts another value at the same key. So any version or intent on any replica answers a read.

@@ -13,15 +13,14 @@ import (
 )
 
 // AppendFill appends to b an operation that writes the rows of a packed Block as versions of the header's writer at
-// the header's timestamp. The leaseholder must have checked that their keys have no versions and no intents. The
-// command requires meta.FormatFill.
+// the header's timestamp. The leaseholder must have checked that their keys have no versions and no intents.
 func AppendFill(b, packed []byte) []byte {
 	return append(binary.AppendUvarint(append(b, opFill), uint64(len(packed))), packed...)
 }
 
 // AppendClear appends to b an operation that removes all versions in [start, end), such as those of a dropped table.
 // No transaction may read or write there at or above ts. It is refused as Protected while the GC threshold is below
-// ts. An empty end means no upper bound. The command requires meta.FormatFill.
+// ts. An empty end means no upper bound.
 func AppendClear(b []byte, start, end string, ts hlc.Timestamp) []byte {
 	b = codec.AppendText(codec.AppendText(append(b, opClear), start), end)
 	return binary.BigEndian.AppendUint64(b, uint64(ts))

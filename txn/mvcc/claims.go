@@ -26,7 +26,7 @@ type claim struct {
 	span meta.Span
 	// kept is what must not be deleted: the span, and the parts that were split off until Drop.
 	kept []meta.Span
-	// isStored is false for a claim on the whole space of the store's shard. That is the only kind before meta.FormatSharedSpaces.
+	// isStored is false for a claim on the whole space of the store's shard. Releases up to 0.4.0 had no other kind.
 	isStored bool
 }
 

@@ -29,7 +29,7 @@ type Header struct {
 	// version of a counter to which the command adds. The Answer has the new timestamp.
 	TS    hlc.Timestamp
 	Float bool
-	// Lazy permits a store to apply the command without a checkpoint. It needs meta.FormatLazyIntents.
+	// Lazy permits a store to apply the command without a checkpoint.
 	Lazy bool
 }
 

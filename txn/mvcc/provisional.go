@@ -23,9 +23,6 @@ import (
 // A provisional version must be the latest of its key, and no other transaction writes the key until the transaction
 // has ended. So the versions of a key are stored in the order of their commit timestamps.
 
-// FormatProvisional is the first cluster format in which all replicas support provisional versions.
-const FormatProvisional = meta.FormatFill
-
 // A Provisional is a transaction with provisional versions: an entry of the commit table.
 type Provisional struct {
 	Txn id.Txn

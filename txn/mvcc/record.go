@@ -18,7 +18,7 @@ const (
 	Staging   Status = 1 // committed if all promised keys have intents
 	Committed Status = 2 // at TS; the record is removed when no intents are left
 	Aborted   Status = 3
-	Forwarded Status = 4 // the record is that of a ticket, and has its Receipt; needs format 4
+	Forwarded Status = 4 // the record is that of a ticket, and has its Receipt
 )
 
 func (s Status) String() string {

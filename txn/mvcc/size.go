@@ -15,8 +15,8 @@ import (
 // recount in the background finds out what is gone: see size_recount.go. A recount also leaves a histogram, by which a split divides the size
 // without reading a row.
 //
-// From meta.FormatLogicalSizes on the size is replicated state: only commands, splits and merges change it, and the leader's recount is a
-// command. Before, each replica recounts for itself.
+// The size is replicated state: only commands, splits and merges change it, and the leader's recount is a
+// command. In a store from before format 6 it is not, until AppendReplicateSize.
 
 // versionOverheadBytes estimates what a version takes besides its key and value.
 const versionOverheadBytes = 12
@@ -196,8 +196,7 @@ func (s *Store) IsSizeReplicated() bool {
 }
 
 // AppendReplicateSize appends an operation that makes the size replicated state, unless it is already. end is that of the shard's span. A
-// shard that has had no lease and no closed timestamp is empty, and any other needs a Recount then. The command requires
-// meta.FormatLogicalSizes.
+// shard that has had no lease and no closed timestamp is empty, and any other needs a Recount then.
 func AppendReplicateSize(b []byte, end string) []byte {
 	return codec.AppendText(append(b, opReplicateSize), end)
 }

@@ -50,7 +50,7 @@ func (s *Store) NeedsRecount(span meta.Span) bool {
 }
 
 // Recount reads all versions in the shard's span, and corrects the size. If that is replicated, the correction is a command, and propose must
-// report whether it was Done. The command requires meta.FormatLogicalSizes. ok is false if a split, a merge or another recount came first.
+// report whether it was Done. ok is false if a split, a merge or another recount came first.
 func (s *Store) Recount(ctx context.Context, span meta.Span, propose func(command []byte) (isDone bool)) (ok bool, err error) {
 	if err := s.e.enter(); err != nil {
 		return false, err

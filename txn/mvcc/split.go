@@ -27,8 +27,6 @@ func (s *Store) ApplySplit(b *consensus.Batch, key string) error {
 // Share makes an empty store the replica of a span that was split off, with the position and the Host's rows of at. It has the effect of
 // WritePart and Install, but copies no version and does not flush. The view's store must not have dropped the span yet, and has no keys
 // from limit on, unless that is empty. If ok is false nothing has changed, and the caller must copy the span.
-//
-// It requires meta.FormatSharedSpaces.
 func (f *snapshotView) Share(with shard.Store, span meta.Span, limit string, at consensus.State) (ok bool, err error) {
 	child, ok := with.(*Store)
 	if !ok || child.e != f.s.e {

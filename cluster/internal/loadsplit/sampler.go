@@ -130,7 +130,7 @@ func (f *Footprint) Read(start, end string) {
 // Write records a write of a key.
 func (f *Footprint) Write(key string) { f.add(Access{Start: truncate(key), Write: true}) }
 
-// MarkMovable records that the transaction runs at the leader of its first written key, wherever that is. It needs format 4.
+// MarkMovable records that the transaction runs at the leader of its first written key, wherever that is.
 func (f *Footprint) MarkMovable() { f.movable = true }
 
 func truncate(key string) string { return key[:min(len(key), maxKeyBytes)] }

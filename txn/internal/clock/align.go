@@ -46,7 +46,6 @@ type alignment struct {
 	now, floor, void hlc.Timestamp
 	serving          bool
 	peers            []peerClock
-	nodes            int           // in the cluster
 	bound            time.Duration // of clock offsets
 	overshoot        time.Duration // how far a node skips beyond the floor
 }
@@ -69,13 +68,10 @@ func (a alignment) leader() (leader peerClock, ok bool) {
 
 // decide returns by how much cluster time must move, and the timestamp below which transactions have begun too early.
 func (a alignment) decide() (move time.Duration, void hlc.Timestamp) {
-	floor, reached, shifting := a.floor, hlc.Timestamp(0), a.nodes
+	floor, reached := a.floor, hlc.Timestamp(0)
 	for _, c := range a.peers {
 		if c.serving {
 			reached = max(reached, a.now.Add(c.offset.Ahead))
-		}
-		if c.legacy {
-			shifting--
 		}
 		if !isFar(c.wallOffset(), a.bound) {
 			floor = max(floor, c.floor)
@@ -92,8 +88,7 @@ func (a alignment) decide() (move time.Duration, void hlc.Timestamp) {
 			void = max(void, leader.void)
 		}
 	}
-	// Nodes of 0.3.0 and before cannot follow. As a majority they make this one wait for its wall clock, as they do.
-	if isBehind(a.now.Add(move)) && isBehind(reached) && 2*shifting > a.nodes {
+	if isBehind(a.now.Add(move)) && isBehind(reached) {
 		return floor.Add(a.overshoot).Sub(a.now), floor
 	}
 	return move, void
@@ -121,7 +116,7 @@ func (k *Monitor) alignClock(peers []uint64, seen uint64) {
 	k.readingsMu.Lock()
 	defer k.readingsMu.Unlock()
 	a := alignment{
-		now: k.Wall(), floor: k.clockFloor(), void: hlc.Timestamp(k.void.Load()), serving: k.isServing(), peers: k.knownClocks(peers), nodes: len(peers) + 1, bound: bound,
+		now: k.Wall(), floor: k.clockFloor(), void: hlc.Timestamp(k.void.Load()), serving: k.isServing(), peers: k.knownClocks(peers), bound: bound,
 		// Versions are up to two bounds ahead of their command. The cluster may have gone on without a command, until
 		// its next closed timestamp was due.
 		overshoot: 3*bound + k.host.MaxIdleTime,

@@ -16,7 +16,7 @@ func TestAlignmentDecides(t *testing.T) {
 	peer := func(r clockReport, ahead, wallAhead time.Duration) peerClock {
 		return peerClock{clockReport: r, offset: hlc.Offset{Ahead: ahead}, extra: ahead - wallAhead}
 	}
-	serves, legacy, starts := clockReport{serving: true}, clockReport{serving: true, legacy: true}, clockReport{floor: now.Add(hour)}
+	serves, starts := clockReport{serving: true}, clockReport{floor: now.Add(hour)}
 	for name, c := range map[string]struct {
 		serving bool
 		floor   hlc.Timestamp
@@ -35,11 +35,9 @@ func TestAlignmentDecides(t *testing.T) {
 		"starting nodes take the latest time":      {peers: []peerClock{peer(clockReport{}, hour, 0)}, move: hour},
 		"no skip if the cluster is past the floor": {floor: now.Add(hour), peers: []peerClock{peer(serves, hour, hour)}},
 		"skip to the floor of a peer":              {serving: true, peers: []peerClock{peer(starts, 0, 0)}, move: hour + overshoot, void: now.Add(hour)},
-		"skip beside a minority of 0.3.0":          {floor: now.Add(hour), peers: []peerClock{peer(legacy, 0, 0)}, move: hour + overshoot, void: now.Add(hour)},
-		"wait beside a majority of 0.3.0":          {floor: now.Add(hour), peers: []peerClock{peer(legacy, 0, 0), peer(legacy, 0, 0)}},
 		"a skip of a peer voids transactions here": {serving: true, peers: []peerClock{peer(clockReport{serving: true, void: now + 1}, hour, 0)}, move: hour, void: now + 1},
 	} {
-		move, void := alignment{now: now, floor: c.floor, serving: c.serving, peers: c.peers, nodes: 3, bound: hlc.DefaultBound, overshoot: overshoot}.decide()
+		move, void := alignment{now: now, floor: c.floor, serving: c.serving, peers: c.peers, bound: hlc.DefaultBound, overshoot: overshoot}.decide()
 		require.Equal(t, c.move, move, name)
 		require.Equal(t, c.void, void, name)
 	}

@@ -18,7 +18,6 @@ type clockReport struct {
 	shift       clockShift
 	serving     bool          // see Monitor.isServing
 	floor, void hlc.Timestamp // see align.go; the floor is 0 while the node serves
-	legacy      bool          // the node has sent no report: its release has no shift
 }
 
 // ServeClock returns cluster time.
@@ -126,11 +125,9 @@ func (k *Monitor) peers() (list []uint64) {
 // readClock asks a peer for its cluster time. Unless slowest is nil, it stores there the peer's slowest peer.
 func (k *Monitor) readClock(ctx context.Context, peer consensus.NodeID, slowest *uint64) (time.Time, clockReport, error) {
 	n := k.host.Node.Load()
-	view, _ := n.View()
-	other, known := view.Node(peer)
-	q := protocol.ClockRequest{WantsReport: view.Format >= meta.FormatClockSample || (known && other.Formats.Max >= meta.FormatClockSample)}
+	q := protocol.ClockRequest{WantsReport: true}
 	if slowest != nil {
-		q = protocol.ClockRequest{Ask: protocol.AskForSlowest, WantsReport: true}
+		q.Ask = protocol.AskForSlowest
 	}
 	b, err := n.CallNode(ctx, peer, protocol.ServiceClock, q.Encode())
 	if err != nil {
@@ -139,9 +136,6 @@ func (k *Monitor) readClock(ctx context.Context, peer consensus.NodeID, slowest 
 	reply, err := protocol.ParseClockReply(b, q)
 	if slowest != nil {
 		*slowest = reply.Slowest
-	}
-	if !reply.HasReport {
-		return reply.Time, clockReport{serving: true, legacy: true}, err
 	}
 	shift := clockShift{reply.Shift, k.clock.mono()}
 	return reply.Time, clockReport{shift: shift, serving: reply.Serving, floor: reply.Floor, void: reply.Void}, err

@@ -3,8 +3,6 @@ package clock
 import (
 	"slices"
 	"time"
-
-	"github.com/phantomdb/phantomdb/cluster/meta"
 )
 
 // If every node read every clock each second, an idle cluster would cost the square of its size. A node of a large cluster
@@ -51,8 +49,7 @@ func NeighboursOf(self uint64, peers []uint64) (list []uint64) {
 
 // maySample reports whether a sample can replace the comparison with all peers.
 func (k *Monitor) maySample(peers []uint64) bool {
-	view, _ := k.host.Node.Load().View()
-	return len(peers) > clockNeighbours+rotatingClocks && view.Format >= meta.FormatClockSample && k.confirmed.Load() && k.failure.Load() == nil &&
+	return len(peers) > clockNeighbours+rotatingClocks && k.confirmed.Load() && k.failure.Load() == nil &&
 		k.suspicion.Load() == nil
 }
 

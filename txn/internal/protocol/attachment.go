@@ -7,7 +7,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// AppendAttachment appends an attachment that precedes a response with its owner. Attachments exist only from meta.FormatAttachments on.
+// AppendAttachment appends an attachment that precedes a response with its owner.
 func AppendAttachment(b []byte, key string, value []byte) []byte {
 	b = codec.AppendText(append(b, answerAttachment), key)
 	return append(binary.AppendUvarint(b, uint64(len(value))), value...)

@@ -10,7 +10,7 @@ import (
 // ServiceReadBarrier returns the ReadBarrier of a read timestamp in one shard.
 const ServiceReadBarrier = "txn.barrier"
 
-// ServiceBarriers returns the read barriers of some shards that a node leads. It needs meta.FormatNodeRequests.
+// ServiceBarriers returns the read barriers of some shards that a node leads.
 const ServiceBarriers = "txn.barriers"
 
 // A ReadBarrier is valid for one read timestamp.

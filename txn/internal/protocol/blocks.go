@@ -45,7 +45,7 @@ const (
 const (
 	// prewriteSince replaces FirstCommitterWins in a PrewriteRequest if timestamps follow.
 	prewriteSince = 2
-	// prewriteGrants precedes either if grants follow, from FormatLockFence on.
+	// prewriteGrants precedes either if grants follow.
 	prewriteGrants = 3
 )
 
@@ -68,7 +68,7 @@ func (q *PrewriteRequest) Encode() []byte {
 	if len(q.Grants) > 0 {
 		b = appendGrants(binary.AppendUvarint(append(b, prewriteGrants), uint64(len(q.Grants))), q.Grants)
 	}
-	if len(q.Since) > 0 { // nodes of format 1 do not know it
+	if len(q.Since) > 0 {
 		return append(appendTimestamps(append(b, prewriteSince), q.Since), q.Block...)
 	}
 	return append(codec.AppendBool(b, q.FirstCommitterWins), q.Block...)

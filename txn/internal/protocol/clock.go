@@ -32,7 +32,7 @@ const (
 // A ClockRequest asks a node for its cluster time.
 type ClockRequest struct {
 	Ask         byte // such as askForTime
-	WantsReport bool // 0.3.0 ignores it, and 0.2.0 takes it for AskToMeasure
+	WantsReport bool
 }
 
 // Encode returns the bytes of the message.
@@ -79,7 +79,7 @@ func (c *ClockReply) Encode(q ClockRequest) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(c.Floor)), uint64(c.Void))
 }
 
-// ParseClockReply decodes the reply to q. That of 0.3.0 has no report.
+// ParseClockReply decodes the reply to q.
 func ParseClockReply(b []byte, q ClockRequest) (c ClockReply, err error) {
 	r := newReader(b)
 	c.Time = time.Unix(0, int64(r.Uint64()))
@@ -98,7 +98,7 @@ func ParseClockReply(b []byte, q ClockRequest) (c ClockReply, err error) {
 type AnnounceRequest struct {
 	At      hlc.Timestamp
 	Notify  bool   // the receiver also runs its callbacks
-	Subject string // for the callbacks; must be empty in format 1
+	Subject string // for the callbacks
 }
 
 // Encode returns the bytes of the message.

@@ -7,10 +7,10 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// ServiceClose closes a timestamp in shards that a node leads, without a command. It needs meta.FormatIdleShards.
+// ServiceClose closes a timestamp in shards that a node leads, without a command.
 const ServiceClose = "txn.close"
 
-// ServiceClosed receives a CloseReply for which the node has not asked. It needs meta.FormatIdleShards.
+// ServiceClosed receives a CloseReply for which the node has not asked.
 const ServiceClosed = "txn.closed"
 
 // A CloseRequest lists the shards.

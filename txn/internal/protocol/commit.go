@@ -15,7 +15,7 @@ import (
 // ServiceWrite.
 const ServiceCommit = "txn.end"
 
-// ServiceRide is ServiceCommit for riders. It needs meta.FormatRiders.
+// ServiceRide is ServiceCommit for riders.
 const ServiceRide = "txn.end.ride"
 
 // MaxForgetBatch bounds the Forgets that one request carries.

@@ -9,7 +9,7 @@ import (
 )
 
 // ServiceComputeBatch has several requests of ServiceCompute, ServiceComputeLogged and ServiceComputeOverWrites, each after the name of its
-// service and its span. The reply has theirs. It needs meta.FormatRowBatches.
+// service and its span. The reply has theirs.
 const ServiceComputeBatch = "txn.compute.batch"
 
 const (

@@ -18,7 +18,7 @@ const (
 type EdgesRequest struct {
 	Txn     id.Key
 	Cycle   []id.Key // unless it is empty, the transaction is the victim of this deadlock
-	Relieve bool     // asks to end the deadlock without a victim instead; needs meta.FormatLockModes
+	Relieve bool     // asks to end the deadlock without a victim instead
 }
 
 // Encode returns the bytes of the message.

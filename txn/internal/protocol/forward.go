@@ -6,16 +6,16 @@ import (
 	"github.com/phantomdb/phantomdb/txn/id"
 )
 
-// The services of forwarding. Nodes know them from meta.FormatForwarding on.
+// The services of forwarding.
 const (
 	ServiceForward       = "txn.forward"
 	ServiceCancelForward = "txn.forward.cancel"
 )
 
-// ServiceRevoke revokes the work of a ticket at a node, and answers when that has ended. Nodes of 0.4.0 do not know it.
+// ServiceRevoke revokes the work of a ticket at a node, and answers when that has ended.
 const ServiceRevoke = "txn.forward.revoke"
 
-// ServiceOpenTickets returns the tickets whose work or receipt a node still wants. 0.4.0 omits those of work that cannot write.
+// ServiceOpenTickets returns the tickets whose work or receipt a node still wants.
 const ServiceOpenTickets = "txn.tickets"
 
 // A ForwardRequest has a leaseholder run some work.

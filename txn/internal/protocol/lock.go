@@ -3,7 +3,6 @@ package protocol
 import (
 	"encoding/binary"
 
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus/codec"
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
@@ -13,9 +12,6 @@ import (
 // ServiceLock locks and reads one key.
 const ServiceLock = "txn.lock"
 
-// FormatLockFence is the cluster format in which locks are fenced, and leaseholders take them over.
-const FormatLockFence = meta.FormatLockTables
-
 // A LockRequest locks and reads one key. A KeyRead answers it.
 type LockRequest struct {
 	ReadView
@@ -23,9 +19,9 @@ type LockRequest struct {
 	Mode lock.Mode
 	// Early accepts a version that is not committed yet.
 	Early bool
-	// Fenced asks for a LockGrant after the response. Nodes before FormatLockFence do not know it.
+	// Fenced asks for a LockGrant after the response.
 	Fenced bool
-	// Confined says that the transaction has no locks in other shards: see server.probeDelay. It is sent from FormatLockFence on.
+	// Confined says that the transaction has no locks in other shards: see server.probeDelay.
 	Confined bool
 	// Existing and NoWait are as in LockOptions. With either, the response ends with whether the key is locked.
 	Existing, NoWait bool
@@ -94,7 +90,7 @@ const ServiceUnlock = "txn.unlock"
 type UnlockRequest struct {
 	Txn  id.Key
 	Keys []string
-	Keep lock.Mode // if not 0, the locks are only weakened to it; needs meta.FormatLockModes
+	Keep lock.Mode // if not 0, the locks are only weakened to it
 }
 
 // Encode returns the bytes of the message.

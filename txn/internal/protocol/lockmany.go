@@ -20,16 +20,16 @@ type LockManyRequest struct {
 	Mode   lock.Mode
 	NoWait bool
 	Keys   []string
-	// Existence asks whether the keys have values. Nodes of format 1 do not know it.
+	// Existence asks whether the keys have values.
 	Existence bool
 	// Fenced asks for a LockGrant of each key. Probe, with NoWait, reports a lock as busy even if its holder has ended.
-	// Confined is as in LockRequest. Nodes before FormatLockFence know none of them.
+	// Confined is as in LockRequest.
 	Fenced, Probe, Confined bool
 	// Existing and Yields are as in LockOptions. Brief releases each lock at once. Transfer takes it ahead of all waiters, and reads
-	// nothing. Nodes before meta.FormatLockModes know none of them.
+	// nothing.
 	Existing, Yields, Brief, Transfer bool
 	// Limit, unless 0, ends the request after so many locked keys that have not changed since At. The others count as busy. It needs
-	// meta.FormatLockLimit, and Fenced: it follows the byte of flags.
+	// Fenced: it follows the byte of flags.
 	Limit int
 	// Values asks for the rows. It is not encoded: the service says it.
 	Values bool

@@ -7,11 +7,10 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 )
 
-// ServiceCall runs the functions of txn.Client.OnCall. Nodes know it from meta.FormatLockModes on.
+// ServiceCall runs the functions of txn.Client.OnCall.
 const ServiceCall = "txn.call"
 
-// ServiceLeaseholderCall runs the function of txn.Client.OnLeaseholderCall, whose bytes are the request and the reply. Nodes know it from
-// meta.FormatOrderedSequences on.
+// ServiceLeaseholderCall runs the function of txn.Client.OnLeaseholderCall, whose bytes are the request and the reply.
 const ServiceLeaseholderCall = "txn.call.leaseholder"
 
 // maxCallBytes bounds an answer to a call.

@@ -9,7 +9,7 @@ import (
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 )
 
-// The services of receipts. Nodes know them from meta.FormatForwarding on.
+// The services of receipts.
 const (
 	ServiceReceipt     = "txn.receipt"
 	ServiceFenceTicket = "txn.receipt.fence"

@@ -59,7 +59,7 @@ func GuardSpans(guards []GuardedSpans) (list []meta.Span) {
 	return list
 }
 
-// appendGuards encodes guards at the end of a message. Without any it appends nothing: nodes of format 1 do not know them.
+// appendGuards encodes guards at the end of a message. Without any it appends nothing.
 func appendGuards(b []byte, guards []GuardedSpans) []byte {
 	if len(guards) == 0 {
 		return b
@@ -74,7 +74,7 @@ func appendGuards(b []byte, guards []GuardedSpans) []byte {
 	return b
 }
 
-// guards decodes guarded spans. Requests of older releases have none.
+// guards decodes guarded spans.
 func (r *reader) guards() (list []GuardedSpans) {
 	if len(r.Rest) == 0 {
 		return nil

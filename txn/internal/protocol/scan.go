@@ -21,7 +21,7 @@ type ScanRequest struct {
 	ReadView
 	Span  meta.Span
 	Limit int // maximum number of rows, or 0
-	// WithAttachments asks for attachments as rows. It needs meta.FormatAttachments.
+	// WithAttachments asks for attachments as rows.
 	WithAttachments bool
 }
 

@@ -38,7 +38,7 @@ func (s *TxnStatus) CommitsAbove(ts hlc.Timestamp) bool {
 	return s.State == TxnPushable || s.State == TxnDeciding && s.TS > ts
 }
 
-// Encode returns the reply to a StatusRequest. KeepsLocks needs FormatLockFence.
+// Encode returns the reply to a StatusRequest.
 func (s *TxnStatus) Encode() []byte {
 	b := appendTS([]byte{s.State}, s.TS)
 	if s.KeepsLocks {
@@ -59,7 +59,7 @@ func ParseTxnStatus(b []byte) (TxnStatus, error) {
 type StatusRequest struct {
 	Txn     id.Key
 	Above   hlc.Timestamp // of a read that pushes the transaction, or 0
-	CanPush bool          // the cluster has meta.FormatPush; otherwise the timestamp is not sent
+	CanPush bool          // Above is sent; a node of 0.6.0 omits it until it has a view of its cluster
 }
 
 // Encode returns the bytes of the message.

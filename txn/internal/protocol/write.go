@@ -51,7 +51,7 @@ const MaxVouchedPush = 20 * time.Millisecond
 const (
 	timestampFree = iota
 	timestampFixed
-	timestampBounded // from meta.FormatCommitLeases on
+	timestampBounded
 )
 
 // writeConfined is set in the byte of the timestamp rule if a WriteRequest is confined.
@@ -158,7 +158,7 @@ func (w *WriteRequest) Encode() []byte {
 		b = a.Writer.Append(appendTS(binary.AppendUvarint(b, uint64(a.Write)), a.TS))
 	}
 	b = appendKeys(b, w.Promised)
-	if len(w.Since)+len(w.Guards)+len(w.Grants) == 0 { // nodes of format 1 do not know them
+	if len(w.Since)+len(w.Guards)+len(w.Grants) == 0 {
 		return b
 	}
 	if b = appendGuards(appendTimestamps(b, w.Since), w.Guards); len(w.Guards) == 0 && len(w.Grants) > 0 {
@@ -236,7 +236,7 @@ func InRange(n int64, w *mvcc.Write) bool {
 // A CommittedReply answers a WriteRequest with ModeCommit, or a FillRequest.
 type CommittedReply struct {
 	TS       hlc.Timestamp
-	Unlocked bool // the leaseholder has released the locks of the written keys; needs meta.FormatPiggyback
+	Unlocked bool // the leaseholder has released the locks of the written keys
 }
 
 // Encode returns the bytes of the message.

@@ -127,7 +127,7 @@ func (s *Leaseholder) proposeFill(ctx context.Context, f *protocol.FillRequest, 
 		hd.Reads = s.readToRecord(at)
 	}
 	c := mvcc.AppendFill(mvcc.AppendHeader(make([]byte, 0, 128+len(f.Block)), &hd), f.Block)
-	return s.proposeFor(ctx, consensus.Command{Data: c, Format: meta.FormatFill}, h)
+	return s.proposeFor(ctx, consensus.Command{Data: c}, h)
 }
 
 // latestRead returns an upper bound of the timestamps at which the keys were read.

@@ -50,7 +50,7 @@ func (s *Leaseholder) clear(ctx context.Context, span meta.Span, dropped, until 
 	}
 	h := s.header()
 	b := mvcc.AppendClear(mvcc.AppendHeader(nil, &h), span.Start, span.End, dropped)
-	a, err := s.decodeProposalResult(s.r.Propose(s.leadership, s.generation, consensus.Command{Data: b, Format: meta.FormatFill}))
+	a, err := s.decodeProposalResult(s.r.Propose(s.leadership, s.generation, consensus.Command{Data: b}))
 	switch {
 	case err != nil:
 		return false, err

@@ -74,11 +74,6 @@ func (c *closedSpans) keepOnly(shards []meta.ShardID) []mvcc.ClosedSpan {
 
 func (c *closedSpans) highest() hlc.Timestamp { return hlc.Timestamp(c.latest.Load()) }
 
-// closesOutsideLog reports whether all nodes serve protocol.ServiceClose.
-func (p *Participant) closesOutsideLog() bool {
-	return p.node.Load().Format() >= meta.FormatIdleShards
-}
-
 // ClosedTimestamp returns the timestamp up to which a replica has every write, as a version or an intent.
 func (p *Participant) ClosedTimestamp(r *cluster.Replica, store *mvcc.Store) hlc.Timestamp {
 	return max(store.State().Closed, mvcc.ClosedUpTo([]mvcc.ClosedSpan{p.closed.of(r.Shard())}, r.Header(), store.Applied()))
@@ -111,7 +106,7 @@ func (p *Participant) closeIdleShards(stored []mvcc.ClosedSpan) {
 		// 1. Once in an interval all are renewed. In between only those that have failed, or are new on this node.
 		view, _ := p.node.Load().View()
 		isDue := time.Since(renewed) > interval-pause/2
-		if !p.closesOutsideLog() || (!isDue && isComplete && view.Placed == placed) {
+		if !isDue && isComplete && view.Placed == placed {
 			continue
 		}
 		placed = view.Placed

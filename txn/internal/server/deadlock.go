@@ -133,9 +133,6 @@ func (p *Participant) probeDeadlock(ctx context.Context, txn id.Key) {
 
 // relieve tries to end a deadlock without a victim: see lock.Table.Relieve. It reports whether the cycle is gone, or may be.
 func (p *Participant) relieve(ctx context.Context, cycle []id.Key) bool {
-	if !p.HasAllModes() {
-		return false
-	}
 	first := slices.Index(cycle, slices.MinFunc(cycle, id.Key.Compare)) // so that concurrent probes relieve the same transaction
 	for n := range cycle {
 		i := (first + n) % len(cycle)

@@ -122,11 +122,7 @@ type closeLimiter struct {
 func (p *Participant) closeThen(h shardHandler) shardHandler {
 	return func(ctx context.Context, s *Leaseholder, q *cluster.Request) ([]byte, error) {
 		if l, ok := protocol.PeekReadView(q.Body); ok {
-			how := (*Leaseholder).proposeClosed
-			if p.closesOutsideLog() {
-				how = (*Leaseholder).publishClosed
-			}
-			s.closeTimestamp(l.At, how)
+			s.closeTimestamp(l.At, (*Leaseholder).publishClosed)
 		}
 		return h(ctx, s, q)
 	}

@@ -74,9 +74,6 @@ func (p *Participant) DeferForget(m commit.Request) bool {
 		return false
 	}
 	n := p.node.Load()
-	if n.Format() < meta.FormatForgetBatch {
-		return false
-	}
 	route, ok := n.Locate(forget.Txn.Anchor)
 	return ok && p.forgets.add(route.Shard, forget.Txn)
 }

@@ -281,12 +281,12 @@ func (s *Leaseholder) PrepareSnapshotRead(ctx context.Context, v *protocol.ReadV
 	return s.PrepareRead(ctx, v.At)
 }
 
-// lockMode returns the lock that a kind of write needs. A deletion also excludes lock.KeyShared, once all nodes know these modes.
+// lockMode returns the lock that a kind of write needs. A deletion also excludes lock.KeyShared.
 func (s *Leaseholder) lockMode(k mvcc.Kind) lock.Mode {
-	switch {
-	case k == mvcc.Add:
+	switch k {
+	case mvcc.Add:
 		return lock.Add
-	case k == mvcc.Delete && s.p.HasAllModes():
+	case mvcc.Delete:
 		return lock.KeyExclusive
 	}
 	return lock.Exclusive
@@ -361,7 +361,7 @@ func (s *Leaseholder) header() mvcc.Header {
 // the one that closes a timestamp when the shard falls idle.
 func (s *Leaseholder) writeHeader() mvcc.Header {
 	h := s.header()
-	h.Lazy = s.r.Node().Format() >= meta.FormatLazyIntents
+	h.Lazy = true
 	return h
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/phantomdb/phantomdb/txn/hlc"
 	"github.com/phantomdb/phantomdb/txn/id"
 	"github.com/phantomdb/phantomdb/txn/internal/invariant"
-	"github.com/phantomdb/phantomdb/txn/internal/protocol"
 	"github.com/phantomdb/phantomdb/txn/lock"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
 	"github.com/phantomdb/phantomdb/txn/tscache"
@@ -37,7 +36,7 @@ func (s *Leaseholder) beginLease(old *Leaseholder) error {
 		// A clock that is far ahead would close timestamps in the future, and a closed timestamp never falls.
 		return errLeaseEnded
 	}
-	if _, applied := s.r.Node().Host().Lease(consensus.GroupID(s.r.Shard())); !applied && s.p.CanFence() {
+	if _, applied := s.r.Node().Host().Lease(consensus.GroupID(s.r.Shard())); !applied {
 		// The entry that names the last lock table may not be applied here yet. Without it the locks would be lost, and
 		// their holders aborted.
 		if s.r.Node().Host().ReadIndex(s.ctx, consensus.GroupID(s.r.Shard())) != nil {
@@ -108,13 +107,13 @@ func (s *Leaseholder) leaseCommand(st *mvcc.State) consensus.Command {
 		h.Lease = st.Lease
 	}
 	c := consensus.Command{Data: mvcc.AppendHeader(nil, &h)}
-	if mustReplicateSize(s.r, s.store) { // before its first lease a shard is empty, and needs no recount
-		c.Data, c.Format = mvcc.AppendReplicateSize(c.Data, s.span.End), meta.FormatLogicalSizes
+	if !s.store.IsSizeReplicated() { // before its first lease a shard is empty, and needs no recount
+		c.Data = mvcc.AppendReplicateSize(c.Data, s.span.End)
 	}
 	c.Data = mvcc.AppendLease(c.Data, s.lease)
 	if hasLocks {
 		s.isTableRecorded.Store(true)
-		c.Data, c.Format = s.appendLockTable(c.Data), max(c.Format, protocol.FormatLockFence)
+		c.Data = s.appendLockTable(c.Data)
 	}
 	return c
 }

@@ -37,7 +37,7 @@ func (s *Leaseholder) LockAndMark(ctx context.Context, g *protocol.LockRequest) 
 	if err := s.p.admitLocks(g.Txn, 1); err != nil {
 		return protocol.KeyRead{}, err
 	}
-	name, err := s.newGrant(ctx, g.Fenced)
+	name, err := s.newGrant(ctx)
 	if err != nil {
 		return protocol.KeyRead{}, err
 	}

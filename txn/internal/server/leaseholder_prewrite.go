@@ -114,7 +114,7 @@ func (s *Leaseholder) prewrite(ctx context.Context, q *protocol.PrewriteRequest,
 	hd := s.header()
 	hd.Writer, hd.TS = q.Txn.Key, stored
 	c := mvcc.AppendProvisional(mvcc.AppendHeader(make([]byte, 0, 256+len(q.Block)), &hd), q.Txn.Anchor, q.Block)
-	a, err := s.proposeFor(ctx, consensus.Command{Data: c, Format: mvcc.FormatProvisional}, h)
+	a, err := s.proposeFor(ctx, consensus.Command{Data: c}, h)
 	if err == nil && a.Verdict == mvcc.Ended {
 		err = &protocol.Refusal{Reason: protocol.Recovered}
 	} else if err == nil {

@@ -511,6 +511,6 @@ func (p *Participant) serveWrite(ctx context.Context, s *Leaseholder, q *cluster
 	}
 	ts, err := s.Commit(ctx, &w)
 	// After the end of the lease, the next leaseholder may have taken the locks over.
-	unlocked := p.node.Load().Format() >= meta.FormatPiggyback && s.CheckActive() == nil
+	unlocked := s.CheckActive() == nil
 	return protocol.EncodeRefusal(protocol.CommittedReply{TS: ts, Unlocked: unlocked}.Encode(), err)
 }

@@ -18,22 +18,9 @@ import (
 //  4. The next holder reads above that timestamp. So it sees each write of the commit, or pushes it to a later
 //     timestamp, at which step 3 fails.
 
-// CanFence reports whether all nodes know the fence.
-func (p *Participant) CanFence() bool {
-	return p.node.Load().Format() >= protocol.FormatLockFence
-}
-
-// HasAllModes reports whether all nodes know the lock modes after lock.Add, and the options of requests that came with them.
-func (p *Participant) HasAllModes() bool {
-	return p.node.Load().Format() >= meta.FormatLockModes
-}
-
 // markLock names the lock that a request has just acquired name, so that it outlives the lease. It returns the
 // protocol.LockGrant for a fenced request.
 func (s *Leaseholder) markLock(g *protocol.LockRequest, name lock.Grant) (protocol.LockGrant, error) {
-	if name == 0 {
-		return protocol.LockGrant{}, nil
-	}
 	grant := s.locks.Mark(g.Txn, g.Key, name)
 	switch {
 	case !g.Fenced:

@@ -49,16 +49,13 @@ type recordedTables struct {
 	byID map[uint64]*recordedTable // guarded by mu
 }
 
-// newGrant returns a name for the locks of a request, or 0 before protocol.FormatLockFence. fenced says that the client knows of
-// that format. It first waits until the lease may write, and records the lock table in the log, once per lease.
-func (s *Leaseholder) newGrant(ctx context.Context, fenced bool) (lock.Grant, error) {
+// newGrant returns a name for the locks of a request. It first waits until the lease may write, and records the lock table in the log, once
+// per lease.
+func (s *Leaseholder) newGrant(ctx context.Context) (lock.Grant, error) {
 	if err := s.awaitWritable(ctx); err != nil {
 		return 0, err
 	}
 	if !s.isTableRecorded.Load() {
-		if !fenced && !s.p.CanFence() {
-			return 0, nil
-		}
 		if err := s.recordTable(ctx); err != nil {
 			return 0, err
 		}
@@ -77,7 +74,7 @@ func (s *Leaseholder) recordTable(ctx context.Context) error {
 		return nil
 	}
 	h := s.header()
-	c := consensus.Command{Data: s.appendLockTable(mvcc.AppendHeader(nil, &h)), Format: protocol.FormatLockFence}
+	c := consensus.Command{Data: s.appendLockTable(mvcc.AppendHeader(nil, &h))}
 	a, err := s.decodeProposalResult(s.r.Propose(account.With(s.leadership, ctx), s.generation, c))
 	if errors.Is(err, consensus.ErrUnknown) {
 		return errLeaseEnded // the request has no lock yet

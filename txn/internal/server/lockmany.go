@@ -53,7 +53,7 @@ func (s *Leaseholder) lockMany(ctx context.Context, span meta.Span, q *protocol.
 		}
 	}
 	unchanged := 0
-	name, err := s.newGrant(ctx, q.Fenced)
+	name, err := s.newGrant(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -91,8 +91,7 @@ type overdueWork struct {
 // overdueWorkIn returns the maintenance that the store needs at a time.
 func (p *Participant) overdueWorkIn(store *mvcc.Store, span meta.Span, now hlc.Timestamp) (o overdueWork) {
 	st, limit := store.State(), p.thresholdLimitOf(store, span, now)
-	// In earlier formats the steps of the threshold also close the timestamps of idle shards.
-	needsThreshold := !p.closesOutsideLog()
+	needsThreshold := false
 	awaitThreshold := func(ts hlc.Timestamp) { needsThreshold = needsThreshold || (st.Threshold < ts && ts <= limit.at) }
 	slowness, forgetDelay := max(0, abandonedRoundTrips*p.monitor.RoundTrip()-minAbandonedAge), p.forgetDelay()
 	noteOpen := func(txn id.Txn, ts hlc.Timestamp) bool {
@@ -144,15 +143,14 @@ func (p *Participant) overdueWorkIn(store *mvcc.Store, span meta.Span, now hlc.T
 }
 
 // closePause returns after which pause a shard without further writes closes a timestamp by a command, if it does. Only a closed timestamp
-// proves to a lone survivor that it has the last writes. The pauses double, until closeIdleShards takes over. In earlier formats the steps of
-// the GC threshold take over, but a protection can stop those for hours.
+// proves to a lone survivor that it has the last writes. The pauses double, until closeIdleShards takes over.
 func (p *Participant) closePause(closed, written hlc.Timestamp) (pause time.Duration, ok bool) {
 	step, least := p.o.Retention/thresholdSteps, p.o.ClosedLag+MaintenanceInterval
 	pause = max(least, closed.Sub(written))
 	if written > closed || (written != 0 && pause < min(step, maxCloseInterval)/2) {
 		return pause, closed != 0
 	}
-	return least + step, closed != 0 && !p.closesOutsideLog()
+	return 0, false
 }
 
 // maintainShard does the overdueWork of a shard that this node leads: it resolves unfinished transactions, deletes

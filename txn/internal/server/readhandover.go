@@ -67,7 +67,7 @@ func (s *Leaseholder) askLastRead(st *mvcc.State, old *Leaseholder) (answer func
 	}
 }
 
-// callLastRead returns a node's answer to a request of protocol.ServiceLastRead. It is 0 after an error, as from an older version.
+// callLastRead returns a node's answer to a request of protocol.ServiceLastRead. It is 0 after an error.
 func (p *Participant) callLastRead(ctx context.Context, node consensus.NodeID, req []byte) hlc.Timestamp {
 	b, err := p.node.Load().CallNode(ctx, node, protocol.ServiceLastRead, req)
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/cluster"
-	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/txn/internal/tasks"
 	"github.com/phantomdb/phantomdb/txn/mvcc"
@@ -41,35 +40,31 @@ func (p *Participant) recountSizes(requested <-chan struct{}) {
 	}
 }
 
-// isRecountDue reports whether this node must correct the size of a replica. Once sizes are replicated, only the leader does.
+// isRecountDue reports whether this node must correct the size of a replica. Only the leader does.
 func isRecountDue(r *cluster.Replica, store *mvcc.Store) bool {
-	isReplicated := store.IsSizeReplicated()
-	if !isReplicated && r.Node().Format() < meta.FormatLogicalSizes {
-		return store.Applied() > 0 && store.NeedsRecount(r.Header().Span)
-	}
-	if isReplicated && !store.NeedsRecount(r.Header().Span) {
+	if store.IsSizeReplicated() && !store.NeedsRecount(r.Header().Span) {
 		return false
 	}
 	_, leads := r.Holds()
 	return leads
 }
 
-// Recount reads a replica and corrects its size, which it makes replicated state if the format permits. ok is false if the shard or its
-// leader has changed meanwhile.
+// Recount reads a replica and corrects its size, which it makes replicated state in a store of an earlier release. ok is false if
+// the shard or its leader has changed meanwhile.
 func Recount(ctx context.Context, r *cluster.Replica, store *mvcc.Store) (ok bool, err error) {
 	h := r.Header()
 	// These commands need no Leaseholder: the generation guards the span, and the store refuses a count that another has overtaken.
 	propose := func(command []byte) bool {
 		ctx, cancel := context.WithTimeout(ctx, sizeCommandTimeout)
 		defer cancel()
-		result, err := r.Propose(ctx, h.Generation, consensus.Command{Data: command, Format: meta.FormatLogicalSizes})
+		result, err := r.Propose(ctx, h.Generation, consensus.Command{Data: command})
 		if err != nil {
 			return false
 		}
 		answer, err := mvcc.ParseAnswer(result)
 		return err == nil && answer.Verdict == mvcc.Done
 	}
-	if mustReplicateSize(r, store) && !propose(mvcc.AppendReplicateSize(mvcc.AppendHeader(nil, &mvcc.Header{}), h.Span.End)) {
+	if !store.IsSizeReplicated() && !propose(mvcc.AppendReplicateSize(mvcc.AppendHeader(nil, &mvcc.Header{}), h.Span.End)) {
 		return false, nil
 	}
 	ok, err = store.Recount(ctx, h.Span, propose)
@@ -77,9 +72,4 @@ func Recount(ctx context.Context, r *cluster.Replica, store *mvcc.Store) (ok boo
 		return false, nil
 	}
 	return ok, err
-}
-
-// mustReplicateSize reports whether the format permits a replicated size, and the store has none yet.
-func mustReplicateSize(r *cluster.Replica, store *mvcc.Store) bool {
-	return r.Node().Format() >= meta.FormatLogicalSizes && !store.IsSizeReplicated()
 }

@@ -258,16 +258,15 @@ func (p *Participant) serveStatus(_ context.Context, _ consensus.NodeID, req []b
 		invariant.Always(s.State != protocol.TxnPushable || s.TS >= q.Above, "%v promises to commit above %v, but has recorded %v", q.Txn, q.Above, s.TS)
 	}
 	if !q.CanPush && s.Open() {
-		s = protocol.TxnStatus{State: protocol.TxnOpen} // nodes of 0.1.0 know no other state; this one promises nothing, so they wait
+		s = protocol.TxnStatus{State: protocol.TxnOpen} // this state promises nothing, so the reader waits
 	}
-	s.KeepsLocks = s.KeepsLocks && p.CanFence()
 	return s.Encode(), nil
 }
 
 // askStatus asks a transaction's coordinator for its status. above is the timestamp of a read that
 // pushes the transaction, or 0: see Registry.push.
 func (p *Participant) askStatus(ctx context.Context, txn id.Key, above hlc.Timestamp) (protocol.TxnStatus, error) {
-	request := protocol.StatusRequest{Txn: txn, Above: above, CanPush: p.node.Load().Format() >= meta.FormatPush}.Encode()
+	request := protocol.StatusRequest{Txn: txn, Above: above, CanPush: true}.Encode()
 	b, err := p.monitor.CallTimed(ctx, txn.Node, protocol.ServiceStatus, request)
 	if err != nil {
 		return protocol.TxnStatus{}, err

@@ -9,10 +9,7 @@ import (
 
 // errTooLarge explains which limit a transaction has exceeded. The transaction did nothing.
 func errTooLarge(err error) *sqlstate.Error {
-	const (
-		smaller = "Release the savepoints of the transaction, without which it has no such limit, or use several smaller transactions."
-		upgrade = "The limit is lifted when all nodes have been upgraded and the cluster's format is raised."
-	)
+	const smaller = "Release the savepoints of the transaction, without which it has no such limit, or use several smaller transactions."
 	var l *txn.LimitError
 	if !errors.As(err, &l) {
 		return sqlstate.New(sqlstate.ProgramLimit, "transaction is too large: %w", err).With("", smaller)
@@ -22,12 +19,10 @@ func errTooLarge(err error) *sqlstate.Error {
 		return sqlstate.New(sqlstate.ProgramLimit, "index row size %d exceeds maximum %d", l.Size, l.Most).
 			With("", "Values that long cannot be in a primary key or an index. Consider an index of an MD5 hash of the value.")
 	case txn.ValueBytes:
-		return sqlstate.New(sqlstate.ProgramLimit, "row of %d bytes is too large, expected at most %d", l.Size, l.Most).With("", upgrade)
+		return sqlstate.New(sqlstate.ProgramLimit, "row of %d bytes is too large, expected at most %d", l.Size, l.Most)
 	case txn.TransactionBytes:
 		return sqlstate.New(sqlstate.ProgramLimit, "transaction writes %d bytes, expected at most %d", l.Size, l.Most).
 			With("", smaller+" phantom serve --transaction-size raises the limit.")
-	case txn.ShardWrites:
-		return sqlstate.New(sqlstate.ProgramLimit, "transaction writes %d rows and index entries, expected at most %d", l.Size, l.Most).With(upgrade, smaller)
 	}
 	return sqlstate.New(sqlstate.ProgramLimit, "transaction writes %d rows and index entries, expected at most %d", l.Size, l.Most).With("", smaller)
 }
