@@ -4,9 +4,7 @@ package main
 
 import (
 	"fmt"
-	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -48,32 +46,8 @@ func (u *upgradeRun) commitAround(writer int, work func()) error {
 	return err
 }
 
-// requireOldSchemaChanges runs while node 1 is of a release with format 2, and node 3 is new.
-func (u *upgradeRun) requireOldSchemaChanges() {
-	u.query(3, format3Base)
-	for _, sql := range format3Definitions {
-		u.requireRefused(3, sql, "before the cluster's upgrade is finished")
-	}
-	u.query(3, "create table written (n int)")
-	for _, n := range [][2]int{{1, 3}, {3, 1}} { // the old node holds no versions of tables, so all writers must fail
-		for _, ddl := range []string{"alter table thing add added int", "alter table thing drop added", "create index concurrently on written (n)"} {
-			require.ErrorContains(u.t, u.commitAfter(n[0], n[1], ddl), "40001", "at node %d: %s", n[1], ddl)
-		}
-	}
-	u.query(1, "drop table written, thing, thing_log; drop function folded, log_added, log_op")
-}
-
 // requireNewSchemaChanges runs when the format has been raised.
 func (u *upgradeRun) requireNewSchemaChanges() {
-	for i := 1; i <= len(u.Nodes); i++ { // the nodes learn the format one by one
-		require.EventuallyWithT(u.t, func(t *assert.CollectT) {
-			c, err := u.connect(u.t.Context(), i)
-			require.NoError(t, err)
-			defer func() { _ = c.Close(u.t.Context()) }()
-			_, err = c.Exec(u.t.Context(), "begin; create table probe (d jsonb primary key); rollback").ReadAll()
-			require.NoError(t, err)
-		}, time.Minute, 100*time.Millisecond)
-	}
 	u.query(1, format3Base+"; create table written (n int)")
 	for _, sql := range format3Definitions {
 		require.NoError(u.t, u.commitAfter(2, 3, sql), sql)

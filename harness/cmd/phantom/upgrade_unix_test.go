@@ -4,7 +4,9 @@ package main
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -197,14 +199,18 @@ func (f *testCluster) execEach(i int, text string) {
 	}
 }
 
-// A database of each release is upgraded node by node while clients write and read. Nodes can be downgraded until the format
-// is raised.
+// A database of the previous release is upgraded node by node while clients write and read. Nodes can be downgraded until the format
+// is raised. A database of an older release migrates.
 func TestUpgrade(t *testing.T) {
 	slowtest.Mark(t)
 	for _, program := range releasedPrograms(t) {
 		t.Run(filepath.Base(program), func(t *testing.T) {
 			t.Parallel()
 			u := launchReleased(t, program, 3)
+			if u.format < meta.MinFormat {
+				u.migrate()
+				return
+			}
 			l := &ledger{f: u.testCluster, said: map[string]int{}}
 			ctx, stop := context.WithCancel(t.Context())
 			var work sync.WaitGroup
@@ -229,6 +235,54 @@ func TestUpgrade(t *testing.T) {
 	}
 }
 
+// migrate tries a rolling upgrade, which is refused. Then it stops all nodes, and migrates the cluster without node 3.
+func (u *upgradeRun) migrate() {
+	late, dir := u.Nodes[2], filepath.Join(u.Dir, "node3")
+	u.stopGracefully(3)
+	before := hashFiles(u.t, dir)
+	require.NotEmpty(u.t, before)
+	late.Program = ""
+	require.False(u.t, u.try(3), "a rolling upgrade has begun")
+	require.Contains(u.t, late.Log.String(), "still runs an older version: stop all nodes")
+	require.Equal(u.t, before, hashFiles(u.t, dir))
+	late.Program = u.released
+	u.Start(3)
+	u.requireWorking("the node has gone back")
+
+	for i := range u.Nodes {
+		u.stopGracefully(i + 1)
+	}
+	for i, n := range u.Nodes[:2] {
+		n.Program = ""
+		u.begin(i + 1)
+	}
+	require.True(u.t, u.AwaitServing(1) && u.AwaitServing(2))
+	u.execEach(1, "create table late (id int primary key, v text); insert into late select i, repeat('v', 3000) from generate_series(1, 100) i")
+	u.addQueries([]string{"select count(*), sum(length(v)) from late"})
+	if u.try(3) { // 0.1.0 reports that it is ready before the cluster has answered
+		u.awaitFailure(3)
+	}
+	require.Contains(u.t, late.Log.String(), fmt.Sprint("the cluster has format ", meta.Format))
+	late.Program = ""
+	u.Start(3)
+	u.requireFinished()
+}
+
+// hashFiles returns the SHA-256 of each file in a directory.
+func hashFiles(t testing.TB, dir string) map[string][sha256.Size]byte {
+	t.Helper()
+	files := map[string][sha256.Size]byte{}
+	require.NoError(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() {
+			return err
+		}
+		b, err := os.ReadFile(path)
+		files[path] = sha256.Sum256(b)
+		return err
+	}))
+	return files
+}
+
 // replaceNodes upgrades all nodes, and downgrades two of them on the way.
 func (u *upgradeRun) replaceNodes() {
 	u.requireWorking("before")
@@ -247,9 +301,6 @@ func (u *upgradeRun) replaceNodes() {
 	u.restartWith(3, "")
 	u.restartWith(2, "")
 	u.requireWorking("two nodes are new")
-	if u.format == 2 {
-		u.requireOldSchemaChanges()
-	}
 	u.restartWith(1, "")
 	// The release must be able to read what only new nodes have written.
 	u.execEach(1, "create table late (id int primary key, v text); insert into late select i, i::text from generate_series(1, 100) i; create index on late (v)")
@@ -266,11 +317,12 @@ func (u *upgradeRun) replaceNodes() {
 
 // raiseFormat finishes the upgrade, which enables the new features and locks the release out.
 func (u *upgradeRun) raiseFormat() {
-	if u.format < 2 {
-		u.requireRefused(1, "create table early (id uuid primary key)", "before the cluster's upgrade is finished")
-		u.requireRefused(1, "create table early (x float8 default random())", "before the cluster's upgrade is finished")
-	}
 	u.requestRaise()
+	u.requireFinished()
+}
+
+// requireFinished requires that the cluster has the new features, and that the release no longer starts.
+func (u *upgradeRun) requireFinished() {
 	if u.format < 2 {
 		u.addFormat2Tables()
 	}

@@ -37,6 +37,9 @@ func TestWayBack(t *testing.T) {
 			}
 			u.restartAll("", func() { require.NoError(t, os.CopyFS(copies, os.DirFS(u.Dir))) })
 			u.requestRaise()
+			if u.format < 2 { // pg_dump needs the name of the database, and 0.1.0 took any
+				u.query(1, "alter database phantom rename to test")
+			}
 			u.execEach(1, "create table late (v text); alter table late add n int default 7; insert into late values (e'a\\nSET b')")
 
 			u.requireDumpLoads()

@@ -139,7 +139,7 @@ func (c *client) report(l workload, err error) {
 	switch {
 	case errors.Is(err, errDead) || expired || slices.Contains(c.w.explained, code):
 	case c.process.m == c.w.slowFollower && slices.Contains(outageCodes, code):
-	case code == sqlstate.SerializationFailure && c.w.Format == 0 && slices.Contains(c.statements, beginReadCommitted):
+	case code == sqlstate.SerializationFailure && slices.Contains(c.statements, beginReadCommitted):
 		c.w.fail("40001 at read committed", "%s: %v", text, err)
 	case !l.expects(code):
 		c.w.fail("error "+string(code), "%s: %v", text, err)

@@ -164,7 +164,7 @@ func (i *injection) loseDisk(ctx context.Context) bool {
 	if i.node.busy || i.w.degraded {
 		return false
 	}
-	if view, _ := i.node.process.Cluster().View(); view.Format < meta.RequiredFormat(new(meta.Rejoin)) || i.w.unreplicated() != nil {
+	if i.w.unreplicated() != nil {
 		return false
 	}
 	i.w.degraded = true

@@ -123,7 +123,7 @@ func (i *injection) upgrade(ctx context.Context) bool {
 		if view.Format >= meta.Format || i.Pick%1000*int(time.Duration(i.w.Length)/1000) > int(i.At) { // most come late
 			return errSkipped
 		}
-		return p.Cluster().Raise(ctx, pick(i, 1, view.Format+1, meta.Format))
+		return p.Cluster().Raise(ctx, meta.Format)
 	}) == nil
 }
 

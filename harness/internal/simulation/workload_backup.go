@@ -70,7 +70,6 @@ func (b *backups) create(ctx context.Context, c *client) error {
 func (b *backups) path(c *client) string { return filepath.Join(c.w.Dir, "backup.tar") }
 
 func (b *backups) restore(ctx context.Context, c *client) error {
-	c.w.explainSchemaChange()
 	restored := transfers{table: fmt.Sprint("restored", b.count)}
 	err := runTool(ctx, c, "restore as "+restored.table, func(ctx context.Context) error {
 		from, err := backup.Open(b.path(c))

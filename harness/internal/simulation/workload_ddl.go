@@ -9,13 +9,6 @@ import (
 
 const colours = 5
 
-// explainSchemaChange permits 40001 in a cluster of an earlier format, where a schema change aborts writers instead of waiting for them.
-func (w *world) explainSchemaChange() {
-	if w.Format != 0 {
-		w.explain([]sqlstate.Code{sqlstate.SerializationFailure})
-	}
-}
-
 // schemaChanges adds and drops indexes, columns and tables while others write rows. An index that exists has all rows, and a new
 // column has its default in all of them.
 type schemaChanges struct {
@@ -53,7 +46,6 @@ func (s *schemaChanges) step(ctx context.Context, c *client) error {
 }
 
 func (s *schemaChanges) change(ctx context.Context, c *client) error {
-	c.w.explainSchemaChange()
 	switch c.IntN(6) {
 	case 0:
 		return c.exec(ctx, "drop index if exists by_colour")

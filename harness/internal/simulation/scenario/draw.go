@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"slices"
+
+	"github.com/phantomdb/phantomdb/cluster/meta"
 )
 
 const (
@@ -18,17 +20,16 @@ func Draw(seed uint64, points []string) Scenario {
 	r := rand.New(rand.NewPCG(seed, 0))
 	s := Scenario{
 		Seed: seed, YieldEvery: oneOf[uint64](r, 0, 10, 100),
-		Nodes: oneOf(r, 3, 3, 3, 4, 5), Format: oneOf[uint64](r, 0, 0, 0, 0, 6, 1, 2, 3), Strict: r.IntN(4) == 0,
+		Nodes: oneOf(r, 3, 3, 3, 4, 5), Format: oneOf[uint64](r, 0, 0, 0, 0, 0, meta.MinFormat, meta.MinFormat, meta.MinFormat), Strict: r.IntN(4) == 0,
 		LinkDelay: milliseconds(oneOf(r, 1, 1, 10, 20)) / 10, SyncDelay: milliseconds(oneOf(r, 1, 10, 50)) / 10, AdvisoryLease: milliseconds(oneOf(r, 1000, 1000, 5000)),
 		Lease: milliseconds(oneOf(r, 200, 400, 800)), DeadAfter: milliseconds(oneOf(r, 1000, 300_000)), Retention: milliseconds(oneOf(r, 2000, 300_000)),
 		SegmentBytes: oneOf[int64](r, 16<<10, 32<<10), LogTailBytes: oneOf[int64](r, 4<<10, 16<<20), RowCacheBytes: oneOf[int64](r, -1, 2<<10, 0),
 		Length: milliseconds(lengthMilliseconds), Think: milliseconds(oneOf(r, 50, 100, 200)),
 	}
-	supported := slices.DeleteFunc(slices.Clone(Workloads), func(w Workload) bool { return !w.RunsAt(s.Format) })
-	for _, w := range someOf(r, supported, 2) {
+	for _, w := range someOf(r, Workloads, 2) {
 		s.addClients(r, w)
 	}
-	if s.Format == 0 && r.IntN(6) == 0 {
+	if r.IntN(6) == 0 {
 		s.addSlowFollower(r)
 		return s
 	}
@@ -60,7 +61,7 @@ func Draw(seed uint64, points []string) Scenario {
 	if !onlyPlanned && r.IntN(8) == 0 {
 		s.addLastingFault(r)
 	}
-	if s.Format == 0 && r.IntN(6) == 0 {
+	if r.IntN(6) == 0 {
 		s.addTinyShards(r)
 	}
 	return s

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/harness/internal/base/textfile"
 )
 
@@ -78,8 +79,10 @@ func (s Scenario) check() error {
 		return fmt.Errorf("a Length of %v, expected from 0 to %v", time.Duration(s.Length), time.Duration(maxLength))
 	case min(s.Think, s.LinkDelay, s.SyncDelay, s.AdvisoryLease) <= 0:
 		return errors.New("expected Think, LinkDelay, SyncDelay and AdvisoryLease above 0")
-	case s.ShardBytes != 0 && (s.ShardBytes < minShardBytes || s.Format != 0 || s.LoadWindow <= 0 || s.LoadWindow > maxRestingWindow):
-		return fmt.Errorf("ShardBytes of %d: expected %d or more, the latest Format, and a LoadWindow of at most %v, so that shards merge in time",
+	case s.Format != 0 && (s.Format < meta.MinFormat || s.Format > meta.Format):
+		return fmt.Errorf("a Format of %d, expected from %d to %d, or 0 for the latest", s.Format, meta.MinFormat, meta.Format)
+	case s.ShardBytes != 0 && (s.ShardBytes < minShardBytes || s.LoadWindow <= 0 || s.LoadWindow > maxRestingWindow):
+		return fmt.Errorf("ShardBytes of %d: expected %d or more, and a LoadWindow of at most %v, so that shards merge in time",
 			s.ShardBytes, minShardBytes, time.Duration(maxRestingWindow))
 	}
 	for _, c := range s.Clients {
@@ -88,9 +91,6 @@ func (s Scenario) check() error {
 		}
 		if c.From < 0 || c.Until < c.From {
 			return fmt.Errorf("workload %q from %v until %v, expected times from 0 in this order", c.Workload, time.Duration(c.From), time.Duration(c.Until))
-		}
-		if !c.Workload.RunsAt(s.Format) {
-			return fmt.Errorf("workload %q needs a later Format than %d; 0 is the latest", c.Workload, s.Format)
 		}
 	}
 	for _, f := range s.Faults {

@@ -82,21 +82,6 @@ var Workloads = []Workload{
 	Migrations, Forwarded, Bookings, Documents, Partitions,
 }
 
-// RunsAt reports whether a cluster of a format supports the workload.
-func (w Workload) RunsAt(format uint64) bool {
-	switch w {
-	case RowMutex, AdvisoryMutex: // earlier formats do not fence locks
-		return format == 0 || format >= 3
-	case Migrations, Forwarded:
-		return format == 0 || format >= 4
-	case Bookings, Partitions:
-		return format == 0 || format >= 5
-	case Totals, Sequence, Backup, Queries:
-		return format != 1
-	}
-	return true
-}
-
 // A Fault begins at a time after the start of the clients, and ends after For.
 type Fault struct {
 	Kind    Kind

@@ -50,7 +50,7 @@ func TestMistakesInFilesAreNamed(t *testing.T) {
 	for want, change := range map[string][2]string{
 		`workload "serial"`: {"sequence", "serial"}, `fault "spilt"`: {"split", "spilt"}, "Pick from 0": {": 2", ": -2"},
 		`unknown field "Nods"`: {"Nodes", "Nods"}, "missing unit": {"1s", "1"}, "expected at least 3": {": 3", ": 1"},
-		"needs a later Format": {"{", `{"Format": 1,`}, `fault "split" stays`: {`"Node":`, `"Stays": true, "Node":`},
+		"a Format of 1": {"{", `{"Format": 1,`}, `fault "split" stays`: {`"Node":`, `"Stays": true, "Node":`},
 		"line 2: invalid character": {"}]}", "},]}"}, "more text": {"}]}", "}]} {}"}, "is empty": {validFile, ""}, "at most 20": {": 3", ": 1000"},
 		"shards merge in time": {"{", `{"ShardBytes": 65536,`},
 		"At within Length":     {`"Node":`, `"At": "1s", "Node":`}, "in this order": {`"sequence"`, `"sequence", "Until": "-2s"`},
