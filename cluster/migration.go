@@ -68,6 +68,9 @@ func (n *Node) minFormat() uint64 { return n.o.Profile.Formats.Min }
 // isOldFormat reports whether a cluster of a format must migrate. 0 is the format of a view that is still empty.
 func (n *Node) isOldFormat(format uint64) bool { return format != 0 && format < n.minFormat() }
 
+// hasLostView reports whether a member of a cluster has started without its stored view.
+func (n *Node) hasLostView() bool { return n.id.Joined && n.view.state.Load().Format == 0 }
+
 func (n *Node) ownFormats() nodeFormats {
 	cluster := n.view.state.Load().Format // the identity has it too, see advanceView
 	return nodeFormats{program: n.minFormat(), directory: max(n.migration.format.Load(), cluster), cluster: cluster}
@@ -155,6 +158,10 @@ func (n *Node) viewOf(ctx context.Context, id consensus.NodeID) (*meta.State, er
 
 // migrateDirectory does steps 1 and 2.
 func (n *Node) migrateDirectory(ctx context.Context) error {
+	if n.hasLostView() && len(n.o.Join) > 0 { // it would ask nobody, and take itself for a majority
+		return fmt.Errorf("cluster: %w: node %d cannot migrate without its stored list of nodes: start its former version once, which fetches the list, "+
+			"or let it rejoin with an empty directory if the others have migrated; the data directory is unchanged", meta.ErrFormat, n.id.Node)
+	}
 	var format uint64
 	err := n.awaitMigration(ctx, func(answers map[consensus.NodeID]nodeFormats) bool {
 		for _, f := range answers {
@@ -283,12 +290,15 @@ func (n *Node) checkNoOlderProgram(answers map[consensus.NodeID]nodeFormats) err
 	if format >= n.minFormat() {
 		return nil
 	}
+	remedy := "stop all nodes and start this version on each, or first upgrade the cluster to release 0.6.0 and raise its format"
+	if n.migration.format.Load() >= n.minFormat() { // the older program has started since step 1
+		remedy = "this data directory has migrated already, so stop that node and start this version on all nodes"
+	}
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		if answers[id].program < n.minFormat() {
 			address, _ := n.resolveAddress(id) // it has just answered
-			return fmt.Errorf("cluster: %w: the cluster has storage format %d, this version needs %d or later, and node %d at %s still runs an older version: "+
-				"stop all nodes and start this version on each, or first upgrade the cluster to release 0.6.0 and raise its format",
-				meta.ErrFormat, format, n.minFormat(), id, address)
+			return fmt.Errorf("cluster: %w: the cluster has storage format %d, this version needs %d or later, and node %d at %s still runs an older version: %s",
+				meta.ErrFormat, format, n.minFormat(), id, address, remedy)
 		}
 	}
 	return nil

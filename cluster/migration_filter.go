@@ -49,7 +49,7 @@ func (n *Node) watchOutdatedNodes() {
 // An outdatedFilter is a transport that treats outdated nodes as down. An older program would misapply the log entries of the new
 // format, and its transactions would ignore the new rules. Only the calls pass by which such a node migrates, or learns that it must stop.
 //
-// A node has the filter only if it migrates or knows an outdated node at its start. A Raise needs no filter: it waits for all nodes
+// A node has the filter only if it migrates, or may have an outdated peer at its start. A Raise needs no filter: it waits for all nodes
 // that have replicas.
 type outdatedFilter struct {
 	transport.Transport

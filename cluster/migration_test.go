@@ -17,6 +17,7 @@ import (
 	"github.com/phantomdb/phantomdb/cluster/meta"
 	"github.com/phantomdb/phantomdb/consensus"
 	"github.com/phantomdb/phantomdb/consensus/folder"
+	"github.com/phantomdb/phantomdb/consensus/transport"
 	"github.com/phantomdb/phantomdb/harness/virtualtime"
 )
 
@@ -46,7 +47,7 @@ func newOldCluster(t *testing.T, nodes int, program meta.Range) *oldCluster {
 			o.Node = consensus.NodeID(i)
 			o.FS = errorfs.Wrap(c.disks[i-1], errorfs.InjectorFunc(c.observe))
 			if o.Profile.Formats = c.formats[i-1]; o.Profile.Formats.Min == 1 {
-				o.Format = 3
+				o.Format, o.Wire = 3, oldWire{o.Wire}
 			}
 		}
 	})
@@ -62,6 +63,22 @@ func newOldCluster(t *testing.T, nodes int, program meta.Range) *oldCluster {
 	put(t, c.Local, c.shard, "k", "old")
 	time.Sleep(5 * time.Second) // of virtual time, in which the nodes store their views
 	return c
+}
+
+// An oldWire opens transports without the service for formats, which no release has.
+type oldWire struct{ cluster.Wire }
+
+type oldTransport struct{ transport.Transport }
+
+func (w oldWire) Open(id uint64, node consensus.NodeID, resolve func(consensus.NodeID) (string, error)) (transport.Transport, string, error) {
+	tr, address, err := w.Wire.Open(id, node, resolve)
+	return oldTransport{tr}, address, err
+}
+
+func (t oldTransport) Handle(service string, h transport.Handler) {
+	if service != "cluster.formats" {
+		t.Transport.Handle(service, h)
+	}
 }
 
 func (c *oldCluster) observe(op errorfs.Op) error {
@@ -222,6 +239,26 @@ func TestMigrationWaitsForMajority(t *testing.T) {
 		require.ErrorContains(t, err, "nodes [1 3] do not answer")
 		require.ErrorContains(t, err, "the data directory is unchanged")
 		require.Equal(t, before, c.writes.Load())
+	})
+}
+
+// Without its list of nodes, a node cannot find out whether an older program runs.
+func TestMigrationNeedsStoredView(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		c := newOldCluster(t, 3, release3)
+		c.Crash(3)
+		require.NoError(t, c.disks[2].Remove("node/cluster.book"))
+		err := c.startNew(within(t, time.Minute), 3)
+		require.ErrorIs(t, err, meta.ErrFormat)
+		require.ErrorContains(t, err, "start its former version once")
+
+		c.formats[2] = release3
+		require.NoError(t, c.Start(within(t, time.Minute), 3))
+		require.NoError(t, c.Node(3).Joined(within(t, time.Minute)))
+		time.Sleep(5 * time.Second) // of virtual time, in which the node stores its view
+		c.stopAll()
+		require.NoError(t, c.startNew(within(t, time.Minute), 1, 2, 3))
+		c.requireMigrated(t, meta.Format)
 	})
 }
 

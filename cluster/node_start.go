@@ -90,7 +90,7 @@ func (n *Node) startUp(ctx context.Context) error {
 	n.migration.format.Store(n.id.Format)
 	hasOldDirectory := n.isOldFormat(max(n.id.Format, meta.FirstFormat))
 	migrates := hasOldDirectory || n.isOldFormat(n.view.state.Load().Format)
-	if migrates || len(n.outdatedNodes()) > 0 {
+	if migrates || len(n.outdatedNodes()) > 0 || n.hasLostView() {
 		if err := n.openTransport(true); err != nil {
 			return err
 		}

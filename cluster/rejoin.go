@@ -132,6 +132,9 @@ func (n *Node) serveLatestState(ctx context.Context, _ consensus.NodeID, _ []byt
 // new node.
 func (n *Node) previousNodeID(ctx context.Context, tr transport.Transport, member consensus.NodeID, address string) (consensus.NodeID, error) {
 	b, err := tr.Call(ctx, member, serviceLatestState, nil)
+	if errors.Is(err, transport.ErrNoService) {
+		return 0, &localError{fmt.Errorf("cluster: %w: node %d runs release 0.2.0 or earlier: upgrade the cluster before this node joins it", meta.ErrFormat, member)}
+	}
 	if err != nil {
 		return 0, err
 	}

@@ -19,8 +19,6 @@ import (
 type LockOptions struct {
 	// Shared acquires shared locks, which exclude writes but not each other.
 	Shared bool
-	// Intention acquires locks that exclude shared and exclusive ones, but not each other.
-	Intention bool
 	// NoWait skips keys that other transactions have locked or wait for.
 	NoWait bool
 	// Same skips keys that were written since the read timestamp. Otherwise the transaction moves
@@ -33,7 +31,7 @@ type LockOptions struct {
 	// excludes writes.
 	Limit int
 
-	// Mode, if not 0, replaces Shared and Intention. With lock.KeyShared only a deletion counts as a write since the read timestamp, unless
+	// Mode, if not 0, replaces Shared. With lock.KeyShared only a deletion counts as a write since the read timestamp, unless
 	// AnyWrite is set.
 	Mode     lock.Mode
 	AnyWrite bool
@@ -68,8 +66,6 @@ func (c *LockOptions) mode() lock.Mode {
 		return c.Mode
 	case c.Shared:
 		return lock.Shared
-	case c.Intention:
-		return lock.Add
 	}
 	return lock.Exclusive
 }

@@ -24,6 +24,10 @@
 #
 # The disruption budget refuses an eviction while another pod is not ready, and a pod is ready when its
 # replicas have caught up. kubectl delete pod does not ask the budget.
+#
+# A cluster below storage format 6 migrates only if all its pods restart together:
+#
+#   kubectl delete pod phantomdb-0 phantomdb-1 phantomdb-2
 apiVersion: v1
 kind: Service
 metadata:

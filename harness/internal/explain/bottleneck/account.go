@@ -58,8 +58,7 @@ const (
 	maxListedBytes = 4 << 10
 )
 
-// fillFromNodes fills an account with the statements that PhantomDB's nodes have run. It reports false if they have not seen the load, as
-// the view of one node has not before format 6.
+// fillFromNodes fills an account with the statements that PhantomDB's nodes have run. It reports false if they have not seen the load.
 func (e *Evidence) fillFromNodes(a *accounting.Account, all []serverStatement) bool {
 	names, calls := e.statementNames(), float64(e.calls())
 	isOurs := func(s serverStatement) bool { return names[statementtimes.Shape(s.query)] != "" }

@@ -65,7 +65,7 @@ func setRowSecurity(t *catalog.Table, command pgquery.AlterTableType) {
 		t.EditSecurity().Enabled = true
 	case command == pgquery.AlterTableType_AT_ForceRowSecurity:
 		t.EditSecurity().Forced = true
-	case t.Security == nil: // and stays so, for nodes of format 4
+	case t.Security == nil:
 	case command == pgquery.AlterTableType_AT_DisableRowSecurity:
 		t.EditSecurity().Enabled = false
 	default:

@@ -23,16 +23,6 @@ type mergeClause struct {
 	records []plan.Computed
 }
 
-// BindMerge binds a MERGE. The parameters are those of Bind.
-func BindMerge(schema *catalog.Schema, sql string, s *pgquery.MergeStmt, params []value.Type, returned ...SubqueryResult) (*Change, error) {
-	b := &binder{resolver: resolver{schema: schema, sql: sql}, params: slices.Clone(params), returned: returned}
-	c, err := WithoutVerdict(b.bindMerge(s))
-	if err == nil {
-		c.Returned = 1 // the clause; the new row precedes it
-	}
-	return c, err
-}
-
 func (b *binder) bindMerge(s *pgquery.MergeStmt) (*Change, error) {
 	w, err := b.bindMergedRows(s)
 	if err != nil {

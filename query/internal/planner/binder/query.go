@@ -35,7 +35,7 @@ func BindContext(ctx context.Context, schema *catalog.Schema, sql string, s *pgq
 	return b.bindQuery(s)
 }
 
-// BindChange is BindInsert, BindUpdate, BindDelete or BindMerge, by the type of n. It stops when ctx ends, and returns its error.
+// BindChange is BindInsert, BindUpdate or BindDelete by the type of n, or binds a MERGE. It stops when ctx ends, and returns its error.
 func BindChange(ctx context.Context, schema *catalog.Schema, sql string, n *pgquery.Node, params []value.Type, returned ...SubqueryResult) (_ *Change, err error) {
 	defer interrupt.Catch(&err)
 	b := &binder{resolver: resolver{schema: schema, sql: sql}, ctx: ctx, params: slices.Clone(params), returned: returned}

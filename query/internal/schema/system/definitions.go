@@ -17,11 +17,6 @@ import (
 // qualified names. Every other text of an expression is made from one by show.
 type nodeTree string
 
-// ExpressionText returns an expression on a table's columns in PostgreSQL's form, with all parentheses.
-func ExpressionText(t *catalog.Table, sql string) string {
-	return boundsql.Print(t.Scope(), boundsql.Expression{Kind: catalog.CheckPart, SQL: sql, Table: t})
-}
-
 // treeOf prints a stored expression, which may be empty. Its table caches the result, so that DDL on other tables binds nothing again.
 func (w *pgCatalog) treeOf(e boundsql.Expression) nodeTree {
 	if e.SQL == "" {

@@ -20,10 +20,6 @@ const (
 // namespaces has the OIDs of the schemas that each database begins with.
 var namespaces = map[string]uint32{Catalog: 11, Information: 13207, Public: 2200}
 
-// IsSchema reports whether name is a built-in schema: pg_catalog, information_schema or public. See Exists for
-// others.
-func IsSchema(name string) bool { return namespaces[name] != 0 }
-
 // A Relation is a table or a view of the system catalog or of the information schema.
 type Relation struct {
 	Schema, Name string

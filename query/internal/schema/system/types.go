@@ -160,10 +160,6 @@ func ElementOf(t value.Type) (value.Type, bool) {
 	return types[d.element].valueType(), true
 }
 
-// IsArray reports whether t is an array type. Vectors such as int2vector, which are written without braces, are
-// not.
-func IsArray(t value.Type) bool { return t.Kind == value.Array }
-
 // IsArrayOID reports whether an OID is that of an array type.
 func IsArrayOID(oid uint32) bool { return types[oid] != nil && types[oid].isArray() }
 
