@@ -89,7 +89,7 @@ func (e *Evidence) isWorthNaming(b *accounting.Bottleneck) bool {
 func withoutAccount(e *Evidence) finding.Finding {
 	f := finding.Finding{
 		Kind: string(accounting.KindNone), Summary: "The server did not say where the time went.", Evidence: []string{e.describe(e.slowest())},
-		Next: "Check that all nodes answer, and that the cluster has format 6: earlier ones keep no account.", Test: finding.Test{Flags: append(closedLoop(e.Clients), "--for", "10s"), Expect: "it names the bottleneck"},
+		Next: "Check that all nodes answer.", Test: finding.Test{Flags: append(closedLoop(e.Clients), "--for", "10s"), Expect: "it names the bottleneck"},
 	}
 	if e.IsPostgreSQL {
 		f.Next = "Run the load for longer, with a connection to spare: there were too few samples of pg_stat_activity."

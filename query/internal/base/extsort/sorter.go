@@ -2,7 +2,6 @@ package extsort
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/phantomdb/phantomdb/query/internal/base/spill"
@@ -136,9 +135,15 @@ func (s *Sorter) freeMemory() error {
 }
 
 // sortedPartitions returns the partitions in the order of their keys.
-func (s *Sorter) sortedPartitions() (list []*partition) {
-	for _, prefix := range slices.Sorted(maps.Keys(s.partitions)) {
-		list = append(list, s.partitions[prefix])
+func (s *Sorter) sortedPartitions() []*partition {
+	prefixes := make([]string, 0, len(s.partitions)) // slices.Sorted would allocate for its iterator, and for each doubling
+	for prefix := range s.partitions {
+		prefixes = append(prefixes, prefix)
+	}
+	slices.Sort(prefixes)
+	list := make([]*partition, len(prefixes))
+	for i, prefix := range prefixes {
+		list[i] = s.partitions[prefix]
 	}
 	return list
 }

@@ -32,7 +32,9 @@ const (
 // ScanColumns calls visit for batches of the rows that a transaction sees in the buckets [from, to). Each row has the length of
 // t.Columns, but only the given columns are defined. visit may keep values, but no slice.
 func ScanColumns(ctx context.Context, r *runner.Runner, tx *txn.Tx, t *catalog.Table, columns []int, from, to int, visit func([][]value.Value) error) error {
-	s := columnScan{runner: r, tx: tx, table: t, columns: slices.Compact(slices.Sorted(slices.Values(columns))), visit: visit}
+	columns = slices.Clone(columns)
+	slices.Sort(columns)
+	s := columnScan{runner: r, tx: tx, table: t, columns: slices.Compact(columns), visit: visit}
 	s.size = BatchSize(shortcut.ColumnScan.Limit(firstBatch))
 	for bucket := from; bucket < to; bucket++ {
 		for start, end := t.Span(bucket); start < end; {
