@@ -27,6 +27,7 @@ type oldCluster struct {
 	shard   meta.ShardID
 	disks   []*vfs.MemFS
 	formats []meta.Range // of the program that each node starts next; zero for this one
+	join    []string     // of node 3, unless it is nil
 	writes  atomic.Int64
 	onWrite atomic.Pointer[func()] // is called before each change of a disk
 }
@@ -45,6 +46,9 @@ func newOldCluster(t *testing.T, nodes int, program meta.Range) *oldCluster {
 		o.Node = func(i int, o *cluster.Options) {
 			neverDead(i, o)
 			o.Node = consensus.NodeID(i)
+			if i == 3 && c.join != nil {
+				o.Join = c.join
+			}
 			o.FS = errorfs.Wrap(c.disks[i-1], errorfs.InjectorFunc(c.observe))
 			if o.Profile.Formats = c.formats[i-1]; o.Profile.Formats.Min == 1 {
 				o.Format, o.Wire = 3, oldWire{o.Wire}
@@ -270,9 +274,12 @@ func TestMigrationWithLostNode(t *testing.T) {
 		c.stopAll()
 		require.NoError(t, c.startNew(within(t, time.Minute), 2, 3))
 		c.requireMigrated(t, meta.Format)
+		s, err := c.Node(2).Latest(within(t, time.Minute))
+		require.NoError(t, err)
+		require.Equal(t, []string{"node 1 has not migrated: start it with this version, or remove it"}, cluster.UpgradeOf(s).Missing())
 
 		require.NoError(t, c.Start(within(t, time.Minute), 1))
-		err := c.Node(1).Joined(within(t, time.Minute))
+		err = c.Node(1).Joined(within(t, time.Minute))
 		require.ErrorIs(t, err, meta.ErrFormat)
 		require.ErrorContains(t, err, "upgrade the node's binary first")
 		c.Crash(1)
@@ -291,6 +298,22 @@ func TestRejoinAfterMigration(t *testing.T) {
 		require.NoError(t, c.startNew(within(t, time.Minute), 1, 2))
 		c.disks[2] = vfs.NewCrashableMem()
 		require.NoError(t, c.startNew(within(t, time.Minute), 3))
+		await(t, c.Local, "all nodes", allLive(3))
+		c.requireMigrated(t, meta.Format)
+	})
+}
+
+// It may start before the others have a majority, and then finds no service for joins.
+func TestRejoinDuringMigration(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		c := newOldCluster(t, 3, release3)
+		c.join = []string{c.Node(1).Address()}
+		c.stopAll()
+		c.disks[2] = vfs.NewCrashableMem()
+		early := make(chan error)
+		go func() { early <- c.startNew(within(t, time.Minute), 1, 3) }()
+		time.Sleep(2 * time.Second) // of virtual time, in which node 3 asks node 1
+		require.NoError(t, errors.Join(c.startNew(within(t, time.Minute), 2), <-early))
 		await(t, c.Local, "all nodes", allLive(3))
 		c.requireMigrated(t, meta.Format)
 	})

@@ -133,7 +133,7 @@ func (n *Node) serveLatestState(ctx context.Context, _ consensus.NodeID, _ []byt
 func (n *Node) previousNodeID(ctx context.Context, tr transport.Transport, member consensus.NodeID, address string) (consensus.NodeID, error) {
 	b, err := tr.Call(ctx, member, serviceLatestState, nil)
 	if errors.Is(err, transport.ErrNoService) {
-		return 0, &localError{fmt.Errorf("cluster: %w: node %d runs release 0.2.0 or earlier: upgrade the cluster before this node joins it", meta.ErrFormat, member)}
+		return 0, fmt.Errorf("node %d is still starting, or runs release 0.2.0 or earlier, which this version cannot join: %w", member, err)
 	}
 	if err != nil {
 		return 0, err

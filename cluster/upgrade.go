@@ -41,13 +41,13 @@ type UpgradedNode struct {
 	Address   string
 	Condition string
 	Formats   meta.Range // that its program supports
-	Missing   string     // why the node prevents the next format, and what to do; empty if it does not
+	Missing   string     // why the node prevents the next format or lacks the present one, and what to do; empty if neither
 }
 
 // Done reports whether the cluster has the latest format.
 func (u *Upgrade) Done() bool { return u.Format >= u.Latest }
 
-// Missing returns what prevents the next format, one sentence per node.
+// Missing returns what the nodes lack, one sentence per node.
 func (u *Upgrade) Missing() (list []string) {
 	for _, n := range u.Nodes {
 		if n.Missing != "" {
@@ -64,6 +64,8 @@ func UpgradeOf(s *meta.State) *Upgrade {
 		at := UpgradedNode{ID: n.ID, Address: n.Address, Condition: n.Condition.String(), Formats: n.Formats}
 		if !u.Done() {
 			at.Missing = s.FormatObstacle(n, u.Latest)
+		} else if n.Formats.Max < s.Format {
+			at.Missing = "has not migrated: start it with this version, or remove it"
 		}
 		u.Nodes = append(u.Nodes, at)
 	}

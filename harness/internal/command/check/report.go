@@ -15,6 +15,7 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/command/report"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/benchio"
 	"github.com/phantomdb/phantomdb/harness/internal/judge/compare"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
@@ -110,7 +111,7 @@ func runReport(ctx context.Context, c *cli.Console, self *cli.Command, args []st
 		return cli.StatusInterrupted
 	}
 	if err == nil {
-		err = s.write(c, m.WriteHTML, m.WriteMarkdown, m.WriteJSON)
+		err = s.write(c, m.Document(), m.WriteJSON)
 	}
 	return benchio.Finish(c, "report", err, statusOfReport(tables))
 }
@@ -169,8 +170,7 @@ func (s *reportSpec) writeComparisonReport(c *cli.Console, tables []*results.Tab
 	if status != cli.StatusOK {
 		return status
 	}
-	d := comparisonDocument(r, false)
-	return benchio.Finish(c, "report", s.write(c, d.WriteHTML, d.WriteMarkdown, r.WriteJSON), statusOfReport(tables))
+	return benchio.Finish(c, "report", s.write(c, comparisonDocument(r, false), r.WriteJSON), statusOfReport(tables))
 }
 
 // build reads the artifacts and baselines and creates the model.
@@ -200,6 +200,6 @@ func (s *reportSpec) build(set *results.Set) (*report.Model, error) {
 }
 
 // write writes the report in all requested formats.
-func (s *reportSpec) write(c *cli.Console, html, markdown, json func(io.Writer) error) error {
-	return benchio.WriteFiles(c, []*benchio.Output{{Flag: "-o", File: s.html, Write: html}, {Flag: "--markdown", File: s.markdown.Path, Write: markdown}, {Flag: "--json", File: s.json.Path, Write: json}})
+func (s *reportSpec) write(c *cli.Console, d *document.Document, json func(io.Writer) error) error {
+	return benchio.WriteReport(c, d, []*benchio.Output{{Flag: "-o", File: s.html, Write: d.WriteHTML}, {Flag: "--markdown", File: s.markdown.Path, Write: d.WriteMarkdown}, {Flag: "--json", File: s.json.Path, Write: json}})
 }

@@ -15,14 +15,15 @@ import (
 const MaxCases = 3000
 
 // WriteHTML writes the report as one page.
-func (m *Model) WriteHTML(w io.Writer) error { return m.document().WriteHTML(w) }
+func (m *Model) WriteHTML(w io.Writer) error { return m.Document().WriteHTML(w) }
 
 // WriteMarkdown writes the report for the summary of a job.
-func (m *Model) WriteMarkdown(w io.Writer) error { return m.document().WriteMarkdown(w) }
+func (m *Model) WriteMarkdown(w io.Writer) error { return m.Document().WriteMarkdown(w) }
 
 var stateTones = map[string]document.Tone{StateKept: document.Good, StateOpen: document.Open, StateMissed: document.Bad}
 
-func (m *Model) document() *document.Document {
+// Document returns the report for people.
+func (m *Model) Document() *document.Document {
 	d := &document.Document{Title: "Benchmark report", Headline: m.Verdict.Sentence, Detail: m.Verdict.Detail, Facts: m.facts()}
 	d.Tone = cmp.Or(stateTones[m.Verdict.State], document.Soft)
 

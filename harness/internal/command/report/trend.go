@@ -30,12 +30,13 @@ const (
 )
 
 // WriteHTML writes the findings and all series as one page.
-func (p *TrendPage) WriteHTML(w io.Writer) error { return p.document().WriteHTML(w) }
+func (p *TrendPage) WriteHTML(w io.Writer) error { return p.Document().WriteHTML(w) }
 
 // WriteMarkdown writes the findings for the summary of a CI job.
-func (p *TrendPage) WriteMarkdown(w io.Writer) error { return p.document().WriteMarkdown(w) }
+func (p *TrendPage) WriteMarkdown(w io.Writer) error { return p.Document().WriteMarkdown(w) }
 
-func (p *TrendPage) document() *document.Document {
+// Document returns the findings and all series for people.
+func (p *TrendPage) Document() *document.Document {
 	t := p.Trend
 	var packages []string
 	for _, s := range t.Series {

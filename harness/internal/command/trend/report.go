@@ -57,7 +57,8 @@ func trendReport(_ context.Context, c *cli.Console, self *cli.Command, args []st
 	t, problems, err := s.analyse(c, self.Name)
 	if err == nil {
 		p := report.TrendPage{Trend: t, Problems: problems, Made: time.Now()}
-		err = benchio.WriteFiles(c, []*benchio.Output{{Flag: "-o", File: *html, Write: p.WriteHTML}, {Flag: "--markdown", File: markdown.Path, Write: p.WriteMarkdown}})
+		d := p.Document()
+		err = benchio.WriteReport(c, d, []*benchio.Output{{Flag: "-o", File: *html, Write: d.WriteHTML}, {Flag: "--markdown", File: markdown.Path, Write: d.WriteMarkdown}})
 	}
 	if err != nil {
 		cli.Complain(c, self.Name, err)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/benchmode"
+	"github.com/phantomdb/phantomdb/harness/internal/base/textfile"
 	"github.com/phantomdb/phantomdb/harness/measure"
 )
 
@@ -88,7 +89,7 @@ func checkUniqueNames(entries []*Entry) (errs []error) {
 // Parse reads a baseline file. Its errors are of type *SyntaxError, joined, and refer to the file as name.
 func Parse(name string, r io.Reader) ([]*Entry, error) {
 	p := &parser{file: name}
-	lines := bufio.NewScanner(io.LimitReader(r, maxFileBytes+1))
+	lines := bufio.NewScanner(io.LimitReader(textfile.NewReader(r), maxFileBytes+1))
 	read := 0
 	for lines.Scan() {
 		p.line++

@@ -1,6 +1,7 @@
 package baseline_test
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -196,4 +197,14 @@ func FuzzParse(f *testing.F) {
 			t.Fatal("neither an entry nor an error")
 		}
 	})
+}
+
+func TestByteOrderMarkIsSkipped(t *testing.T) {
+	text, err := os.ReadFile("../../../../testdata/baselines/counters.baseline")
+	require.NoError(t, err)
+	plain, err := baseline.Parse("a", bytes.NewReader(text))
+	require.NoError(t, err)
+	marked, err := baseline.Parse("a", strings.NewReader("\ufeff"+string(text)))
+	require.NoError(t, err)
+	require.Equal(t, plain, marked)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/base/wholefile"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 )
 
 // RejectOutputs reports whether an output would replace an input or a file of another kind, and prints the error.
@@ -80,4 +81,14 @@ func (f *Output) writeTemporary() (err error) {
 	}
 	_, err = f.whole.Write(f.text.Bytes())
 	return errors.Join(err, f.whole.Sync())
+}
+
+// WriteReport writes the forms of a document, and prints its verdict unless one of them is on standard output.
+func WriteReport(c *cli.Console, d *document.Document, forms []*Output) error {
+	isPiped := slices.ContainsFunc(forms, func(f *Output) bool { return f.File == "-" })
+	if err := WriteFiles(c, forms); err != nil || isPiped {
+		return err
+	}
+	(&document.Document{Headline: d.Headline, Detail: d.Detail, Status: d.Status, Tone: d.Tone}).Print(c)
+	return nil
 }

@@ -45,7 +45,7 @@ func callNode(ctx context.Context, method, address, path string, login *url.User
 	switch {
 	case err != nil:
 	case a.StatusCode == http.StatusNotFound:
-		err = errors.New("the server does not support this command: upgrade the node, or use the --http address of another one")
+		err = errors.New("the server does not support this command: it runs an earlier release: see docs/operating/upgrade.md, or use the --http address of another one")
 	case a.StatusCode != http.StatusOK:
 		err = errors.New(strings.TrimSpace(string(text)))
 	case json.Unmarshal(text, answer) != nil:

@@ -5,13 +5,13 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"io"
 	"net/http"
-	"text/tabwriter"
+	"strings"
 
 	"github.com/phantomdb/phantomdb/cluster"
 	"github.com/phantomdb/phantomdb/harness/internal/base/cli"
 	"github.com/phantomdb/phantomdb/harness/internal/node/serve"
+	"github.com/phantomdb/phantomdb/harness/internal/present/document"
 )
 
 // UpgradeCommand returns the command phantom upgrade.
@@ -67,11 +67,9 @@ func runUpgrade(ctx context.Context, c *cli.Console, self *cli.Command, args []s
 		cli.Complain(c, "upgrade", err)
 		return cli.StatusBadInput
 	}
-	printUpgrade(c.Out, u)
-	if !u.Done() {
-		return cli.StatusMiss
-	}
-	return cli.StatusOK
+	d := upgradeDocument(u)
+	d.Print(c)
+	return d.Status
 }
 
 // RequestUpgrade requests the state of the upgrade from a node. With POST it raises the format.
@@ -83,18 +81,23 @@ func RequestUpgrade(ctx context.Context, method, address string) (*cluster.Upgra
 	return u, nil
 }
 
-// printUpgrade prints the state of an upgrade and the next step.
-func printUpgrade(w io.Writer, u *cluster.Upgrade) {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "NODE\tADDRESS\tSTATUS\tSUPPORTED FORMATS\tPROBLEM")
+// upgradeDocument has the state of an upgrade and the next step.
+func upgradeDocument(u *cluster.Upgrade) *document.Document {
+	d := &document.Document{Headline: fmt.Sprintf("The cluster has storage format %d. ", u.Format)}
+	switch missing := u.Missing(); {
+	case !u.Done():
+		d.Status = cli.StatusMiss
+		d.Headline += serve.RemainingSteps(u)
+	case len(missing) > 0:
+		d.Tone = document.Open
+		d.Headline += "It is up to date, but " + strings.Join(missing, "; ") + "."
+	default:
+		d.Headline += "It is up to date."
+	}
+	t := &document.Table{Columns: document.Left("NODE", "ADDRESS", "STATUS", "SUPPORTED FORMATS", "PROBLEM")}
 	for _, n := range u.Nodes {
-		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\n", n.ID, n.Address, n.Condition, serve.FormatRange(n.Formats.Min, n.Formats.Max), cmp.Or(n.Missing, "none"))
+		t.Add(document.Cells(fmt.Sprint(n.ID), n.Address, n.Condition, serve.FormatRange(n.Formats.Min, n.Formats.Max), cmp.Or(n.Missing, "none"))...)
 	}
-	_ = t.Flush() // an error means that the reader has gone
-	fmt.Fprintf(w, "\nThe cluster has storage format %d. ", u.Format)
-	if u.Done() {
-		fmt.Fprintln(w, "It is up to date.")
-		return
-	}
-	fmt.Fprintln(w, serve.RemainingSteps(u))
+	d.Add(t)
+	return d
 }
