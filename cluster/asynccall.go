@@ -29,24 +29,24 @@ func (h AsyncHandler) serveAndWait(ctx context.Context, r *Request) ([]byte, err
 // not block. An error does not show that the request had no effect, nor that CallSpan would fail.
 func (n *Node) CallSpanAsync(service string, span meta.Span, body []byte, done func(answer []byte, err error)) {
 	route, _ := n.Locate(span.Start) // without a shard, the target is this node
-	switch to := n.chooseTarget(route, 0); {
-	case to == n.id.Node:
+	to := n.chooseTarget(route, 0)
+	if to == n.id.Node {
 		n.serveAsync(to, service, route.Shard, span, body, done)
-	default:
-		n.carrier.Start(to, service, encodeRequest(route.Shard, span, body), func(b []byte) {
-			if b == nil {
-				n.callInBackground(service, span, body, done)
-				return
-			}
-			r, err := decodeReply(b)
-			if err != nil || r.outcome != outcomeAnswered {
-				done(nil, errNotServed)
-				return
-			}
-			sometimes("call is piggybacked")
-			done(r.body, nil)
-		})
+		return
 	}
+	n.carrier.Start(to, service, encodeRequest(route.Shard, span, body), func(b []byte) {
+		if b == nil {
+			n.callInBackground(service, span, body, done)
+			return
+		}
+		r, err := decodeReply(b)
+		if err != nil || r.outcome != outcomeAnswered {
+			done(nil, errNotServed)
+			return
+		}
+		sometimes("call is piggybacked")
+		done(r.body, nil)
+	})
 }
 
 func (n *Node) callInBackground(service string, span meta.Span, body []byte, done func([]byte, error)) {

@@ -20,8 +20,8 @@ import (
 	"github.com/phantomdb/phantomdb/harness/internal/read/results"
 )
 
-// CheckCommand returns the command check.
-func CheckCommand() *cli.Command {
+// Command returns the command check.
+func Command() *cli.Command {
 	return &cli.Command{
 		Name: "check", Usage: "RESULTS... [flags]", Run: runCheck,
 		Summary: "judge results against service levels, counter bands and scaling",

@@ -289,7 +289,7 @@ func TestCheckJudgesTheProcessesOfValidate(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "results.txt")
 		require.NoError(t, os.WriteFile(file, []byte("# phantom: mode\n"+text+"PASS\n"), 0o600))
 		var out strings.Builder
-		require.Equal(t, status, runCheck(t.Context(), &cli.Console{Out: &out, Err: &out}, CheckCommand(), []string{file}), out.String())
+		require.Equal(t, status, runCheck(t.Context(), &cli.Console{Out: &out, Err: &out}, Command(), []string{file}), out.String())
 		require.Contains(t, out.String(), sentence)
 	}
 	check(rows("standard", "900")+"pkg: a.b/c\nBenchmarkPut 100 5 ns/op\n", cli.StatusMiss, "missed: end-to-end-transactions-throughput")

@@ -10,4 +10,4 @@ import (
 func TestMain(m *testing.M) { harness.Main(m) }
 
 // phantom runs a command with a go command of the test.
-var phantom = benchtest.Program(CheckCommand(), CompareCommand(), ReportCommand(), BandsCommand())
+var phantom = benchtest.Program(Command(), CompareCommand(), ReportCommand(), BandsCommand())

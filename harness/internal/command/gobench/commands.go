@@ -18,5 +18,5 @@ func Commands(load *cli.Command) []*cli.Command {
 
 // BenchgateCommands returns the commands of benchgate: those that are useful in any Go module.
 func BenchgateCommands() []*cli.Command {
-	return []*cli.Command{run.Command(), check.CheckCommand(), check.CompareCommand(), check.ReportCommand(), gate.Command(), bisect.Command(), trend.Command()}
+	return []*cli.Command{run.Command(), check.Command(), check.CompareCommand(), check.ReportCommand(), gate.Command(), bisect.Command(), trend.Command()}
 }

@@ -13,7 +13,7 @@ import (
 func TestMain(m *testing.M) { harness.Main(m) }
 
 // phantom runs a command with a go command of the test.
-var phantom = benchtest.Program(Command(), check.CheckCommand(), check.ReportCommand())
+var phantom = benchtest.Program(Command(), check.Command(), check.ReportCommand())
 
 func dispatch(ctx context.Context, c *cli.Console, args []string) int {
 	return (&cli.CommandLine{Commands: []*cli.Command{Command()}}).Dispatch(ctx, c, args)

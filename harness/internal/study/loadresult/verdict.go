@@ -25,7 +25,7 @@ func (v Summary) Detail() string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(v.Problems), func(p string) bool { return p == v.Headline }), "; ")
 }
 
-// Summary judges the run by its rows and checks. An interrupt takes precedence. Otherwise wrong results fail a run even if it has no figures.
+// Verdict judges the run by its rows and checks. An interrupt takes precedence. Otherwise wrong results fail a run even if it has no figures.
 func (r *Result) Verdict() Summary {
 	wrong, misses, gaps := r.CorrectnessErrors(), r.misses(), r.gaps()
 	problems := slices.Concat(wrong, misses, gaps, r.warnings())
