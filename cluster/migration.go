@@ -158,7 +158,7 @@ func (n *Node) viewOf(ctx context.Context, id consensus.NodeID) (*meta.State, er
 
 // migrateDirectory does steps 1 and 2.
 func (n *Node) migrateDirectory(ctx context.Context) error {
-	if n.hasLostView() && len(n.o.Join) > 0 { // it would ask nobody, and take itself for a majority
+	if n.hasLostView() && len(n.o.Join) > 0 { // it knows no peer, so it would count itself as a majority
 		return fmt.Errorf("cluster: %w: node %d cannot migrate without its stored list of nodes: start its former version once, which fetches the list, "+
 			"or let it rejoin with an empty directory if the others have migrated; the data directory is unchanged", meta.ErrFormat, n.id.Node)
 	}

@@ -333,7 +333,7 @@ func TestMigrationIsolatesOlderProgram(t *testing.T) {
 				before, err := old.Host().Status(consensus.GroupID(c.shard))
 				require.NoError(t, err)
 				c.Network().Heal()
-				for ctx := within(t, time.Minute); old.Err() == nil; time.Sleep(time.Millisecond) {
+				for ctx := within(t, time.Minute); old.Err() == nil; time.Sleep(time.Millisecond) { // checks each state until it stops
 					require.NoError(t, ctx.Err(), "the older program still runs")
 					if status, err := old.Host().Status(consensus.GroupID(c.shard)); err == nil { // it may just have stopped
 						require.Equal(t, before.Applied, status.Applied)
@@ -357,7 +357,7 @@ func TestMigrationAfterMissedRaise(t *testing.T) {
 		moveLeader(t, c.Local, meta.MetaShard, c.Node(1))
 		isolate(c.Local, c.Node(3))
 		require.NoError(t, c.Node(1).Raise(within(t, time.Minute), meta.MinFormat)) // before node 3 is suspect
-		time.Sleep(time.Second)
+		time.Sleep(time.Second)                                                     // of virtual time, in which node 2 learns of the raise
 		c.Crash(3)
 		c.Network().Heal()
 		require.NoError(t, c.startNew(within(t, time.Minute), 3))

@@ -59,7 +59,7 @@ func (m *Machine) applySubsume(b *consensus.Batch, h *Header, c *Control, result
 	}
 	defer func() { _ = from.Close() }()
 
-	// 4. Make the header. Carried tells a merge from one that was given up. So a late Fence fails, and nobody thaws the
+	// 4. Make the header. Carried tells a merge from one that was given up. So a late Fence fails, and no Thaw reaches the
 	// neighbour, which would give its keys two owners.
 	next := *h
 	next.Span.End = c.Span.End

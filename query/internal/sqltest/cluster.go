@@ -125,5 +125,5 @@ func (w *Cluster) ChangeCatalog(t *testing.T, change func(*txn.Tx, *catalog.Sche
 		}
 		return change(tx, schema)
 	}))
-	time.Sleep(time.Minute)
+	time.Sleep(time.Minute) // of virtual time, until the leases of the former schema have expired
 }
